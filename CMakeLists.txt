@@ -19,7 +19,7 @@ include(.cmake/batches.cmake)
 
 # These modules lie inside the folder of another module.
 set(OTTLA_INNER_MODULES core/sim/{world,lab}
-    core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health,api})
+    core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,tiering,health,api})
 ottla_expand_braces(OTTLA_INNER_MODULES)
 
 # Foundation
@@ -46,6 +46,9 @@ ottla_module(core/storage/log
 ottla_module(core/storage/cleanup
   USES core/foundation/{base,model,io} core/protocol/record core/storage/log
   TEST_USES core/foundation/os core/sim)
+ottla_module(core/storage/remote
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,cleanup}
+  TEST_USES core/sim)
 
 # Metadata and access control
 ottla_module(core/metadata USES core/foundation/{base,model} core/protocol/{wire,record})
@@ -56,14 +59,14 @@ ottla_module(core/replication/raft
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log
   TEST_USES core/sim)
 ottla_module(core/replication/replica
-  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,cleanup} core/metadata
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,cleanup,remote} core/metadata
   TEST_USES core/foundation/os core/replication/controller core/sim)
 ottla_module(core/replication/state_machine
   USES core/foundation/{base,model,io} core/protocol/record core/storage/log
   TEST_USES core/replication/controller core/sim)
 ottla_module(core/replication/balance USES core/foundation/base)
 ottla_module(core/replication/controller
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/{log,remote} core/metadata core/access
        core/replication/{replica,state_machine,balance}
   TEST_USES core/sim)
 
@@ -83,7 +86,7 @@ ottla_module(core/coordinators/registry USES core/foundation/{base,model,json,ht
 ottla_module(core/client
   USES core/foundation/{base,model,json} core/protocol/{wire,record,assignor} core/metadata core/access)
 ottla_module(core/broker/runtime
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/{log,remote} core/metadata core/access
        core/replication/{replica,controller})
 ottla_module(core/broker/peers
   USES core/foundation/{base,model} core/storage/log core/replication/{raft,replica,controller}
@@ -92,7 +95,7 @@ ottla_module(core/broker/connection
   USES core/foundation/{base,model,io} core/protocol/wire core/metadata core/access core/replication/controller
        core/broker/runtime)
 ottla_module(core/broker/partitions
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/{log,remote} core/metadata
        core/replication/{replica,state_machine} core/coordinators/registry core/broker/{runtime,peers})
 ottla_module(core/broker/control
   USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
@@ -106,21 +109,24 @@ ottla_module(core/broker/transactions
   USES core/foundation/model core/protocol/record core/storage/log core/replication/{replica,controller}
        core/coordinators/transaction core/broker/{runtime,peers,partitions,groups})
 ottla_module(core/broker/shares
-  USES core/foundation/{base,model,io} core/protocol/record core/storage/log core/metadata core/access
-       core/coordinators/{share,group} core/broker/{runtime,partitions,groups})
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,remote} core/metadata core/access
+       core/replication/replica core/coordinators/{share,group} core/broker/{runtime,partitions,groups})
 ottla_module(core/broker/registry
   USES core/foundation/{base,model,http} core/protocol/record core/access core/coordinators/registry
        core/broker/{runtime,peers,partitions,security})
+ottla_module(core/broker/tiering
+  USES core/foundation/{base,model,io} core/storage/{log,cleanup,remote} core/metadata
+       core/replication/{replica,controller} core/broker/{runtime,partitions})
 ottla_module(core/broker/health
   USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata core/replication/{raft,replica}
-       core/broker/{runtime,peers,partitions,control,groups,transactions})
+       core/broker/{runtime,peers,partitions,control,groups,transactions,tiering})
 ottla_module(core/broker/api
-  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/log core/metadata core/access
+  USES core/foundation/{base,model,io} core/protocol/{wire,record} core/storage/{log,remote} core/metadata core/access
        core/replication/{replica,controller} core/coordinators/group
-       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health})
+       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,tiering,health})
 ottla_module(core/broker
   USES core/foundation/{base,model,http,io} core/storage/log core/metadata core/replication/controller
-       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,health,api}
+       core/broker/{runtime,peers,connection,partitions,control,security,groups,transactions,shares,registry,tiering,health,api}
   TEST_USES core/foundation/os core/protocol/{wire,record} core/replication/{raft,replica,state_machine}
             core/coordinators/{group,transaction} core/sim)
 

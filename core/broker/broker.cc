@@ -17,6 +17,7 @@
 #include "core/broker/runtime/prometheus_page.h"
 #include "core/broker/security/security_module.h"
 #include "core/broker/shares/share_module.h"
+#include "core/broker/tiering/tiering_module.h"
 #include "core/broker/transactions/transaction_module.h"
 #include "core/foundation/model/handles/broker.h"
 #include "core/foundation/model/handles/node.h"
@@ -93,7 +94,7 @@ Result<std::unique_ptr<Broker>, StartError> Broker::start(const BrokerOptions& o
   if (options.time_advances != nullptr) {
     parts->time_catch_up = std::make_unique<TimeCatchUp>(
         *parts, parts->partitions->replicas, parts->groups->coordinators, *parts->transactions->coordinators,
-        parts->partitions->rejected_batches, *options.time_advances);
+        *parts->tiering, parts->partitions->rejected_batches, *options.time_advances);
   }
   return std::unique_ptr<Broker>(new Broker(std::move(parts)));
 }
@@ -121,6 +122,7 @@ void Broker::Parts::tick(Instant at, Timestamp own_wall) {
   groups->tick(verdict);
   transactions->tick(verdict);
   registry->tick();
+  if (tiering->is_in_use()) tiering->tick(verdict);
   groups->tick_background();
   if (time_catch_up != nullptr && is_ready()) time_catch_up->tick();
   health->tick_background();
@@ -163,6 +165,7 @@ bool Broker::Parts::run_round() {
   moved |= partitions->turn();
   moved |= groups->turn();
   moved |= registry->turn();
+  moved |= tiering->is_in_use() && tiering->turn();
   moved |= control->send_requests();
   moved |= peer_requests->turn();
   // A single node calls its controller directly, and a request that writes nothing has its response at once.
@@ -189,6 +192,7 @@ void Broker::Parts::apply(const MetadataDelta& delta) {
   registry->apply(delta);
   forget_topics(delta);
   shares->apply(delta);
+  tiering->apply(delta);
   partitions->finish_apply(delta);
   purgatory->image_reached(image->end());
   purgatory->on_log_advanced(kMetadataChangeKey);
@@ -199,6 +203,7 @@ bool Broker::Parts::take_change_events() {
   for (const ReplicaNotice& notice : notices) {
     partitions->fetch_sessions.on_log_advanced(notice.number);
     shares->on_log_advanced(notice.number);
+    if (tiering->is_in_use()) tiering->on_replica_changed(notice.number);
     purgatory->on_log_advanced(notice.number);
   }
   return !notices.empty();
@@ -213,6 +218,7 @@ void Broker::completed(JobId id, JobResult result) {
   if (result->is_cancelled() && !result->is_throttled()) return;
   if (p.security->completed(id, *result) || p.registry->completed(*result)) return;
   if (p.control->completed(id, *result) || p.health->completed(id, *result)) return;
+  if (p.tiering->is_in_use() && p.tiering->completed(id, *result)) return;
   p.partitions->completed(id, std::move(result));
 }
 
@@ -238,6 +244,7 @@ Instant Broker::Parts::next_deadline() const {
                            partitions->next_deadline(), control->next_deadline(), security->next_deadline(),
                            groups->next_deadline(), transactions->next_deadline(), shares->next_deadline(),
                            registry->next_deadline(), health->next_deadline()});
+  if (tiering->is_in_use()) next = std::min(next, tiering->next_deadline());
   if (interceptor != nullptr) next = std::min(next, interceptor->next_deadline());
   if (time_catch_up != nullptr && is_ready()) next = std::min(next, time_catch_up->next_deadline());
   return stage == BrokerStage::draining ? std::min(next, drain_until) : next;
@@ -279,6 +286,7 @@ void Broker::Parts::continue_shutdown() {
     groups->stop();
     transactions->stop();
     registry->stop();
+    tiering->stop();
     purgatory->stop();
     connections.close_all("the broker is stopping");
     security->audit.stop();
@@ -523,6 +531,7 @@ void Broker::write_metrics(std::string& page) const {
   p.transactions->write_metrics(page);
   p.shares->write_metrics(page);
   p.registry->write_metrics(page);
+  p.tiering->write_metrics(page);
   p.health->write_metrics(page);
   p.write_memory_metrics(page);
 }

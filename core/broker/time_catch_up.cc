@@ -4,6 +4,7 @@
 
 #include "core/broker/groups/group_coordinators.h"
 #include "core/broker/partitions/rejected_batches.h"
+#include "core/broker/tiering/tiering_module.h"
 #include "core/broker/transactions/transaction_coordinators.h"
 
 namespace ottla {
@@ -24,6 +25,7 @@ void TimeCatchUp::enqueue(const TimeAdvances::Partition& partition) { pending_.e
 void TimeCatchUp::begin_round() {
   round_ = advances_.round();
   rejected_batches_.on_time_advanced();
+  tiering_.on_time_advanced();
   for (const auto& [partition, ages] : advances_.partitions()) enqueue(partition);
   next_step_ = progress_at_ = broker_.now;
 }
@@ -52,7 +54,8 @@ void TimeCatchUp::visit_partitions() {
     if (next == pending_.end()) next = pending_.begin();
     last_visited_ = next->first;
     const TopicImage* topic = broker_.image->find_topic(last_visited_.first);
-    const std::string_view awaited = topic == nullptr ? "" : replicas_.catch_up(*topic, last_visited_.second);
+    std::string_view awaited = topic == nullptr ? "" : replicas_.catch_up(*topic, last_visited_.second);
+    if (topic != nullptr && awaited.empty() && !tiering_.catch_up(*topic, last_visited_.second)) awaited = "the upload";
     unchanged = awaited == next->second ? unchanged + 1 : 0;
     if (unchanged == 0) progress_at_ = broker_.now;
     next->second = awaited;

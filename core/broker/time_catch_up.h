@@ -23,6 +23,7 @@ namespace ottla {
 class GroupCoordinators;
 class RejectedBatches;
 class ReplicaManager;
+class TieringModule;
 class TransactionCoordinators;
 
 class TimeCatchUp {
@@ -34,11 +35,13 @@ class TimeCatchUp {
 
   // All arguments must outlive this object.
   TimeCatchUp(const BrokerState& broker, ReplicaManager& replicas, GroupCoordinators& groups,
-              TransactionCoordinators& transactions, RejectedBatches& rejected_batches, const TimeAdvances& advances)
+              TransactionCoordinators& transactions, TieringModule& tiering, RejectedBatches& rejected_batches,
+              const TimeAdvances& advances)
       : broker_(broker),
         replicas_(replicas),
         groups_(groups),
         transactions_(transactions),
+        tiering_(tiering),
         rejected_batches_(rejected_batches),
         advances_(advances) {}
 
@@ -62,6 +65,7 @@ class TimeCatchUp {
   ReplicaManager& replicas_;
   GroupCoordinators& groups_;
   TransactionCoordinators& transactions_;
+  TieringModule& tiering_;
   RejectedBatches& rejected_batches_;
   const TimeAdvances& advances_;
   uint64_t round_ = 0;

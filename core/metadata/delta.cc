@@ -2,12 +2,16 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limits/metadata.h"
+#include "core/foundation/model/settings.h"
 #include "core/metadata/client_quotas.h"
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/record/batch_view.h"
 #include "core/protocol/record/record_iterator.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/records/metadata_security.h"
+#include "core/protocol/wire/records/metadata_tiering.h"
 
 namespace ottla {
 namespace {
@@ -198,6 +202,7 @@ MetadataResult<> MetadataDelta::apply_record(const wire::RecordEnvelope& record,
   take(wire::UnfenceBrokerRecord());
   take(wire::FeatureLevelRecord());
   take(wire::ProducerIdsRecord());
+  take(wire::RemoteLogRecord());
   take(wire::ClearElrRecord());
   take(wire::NoOpRecord());
   take(wire::ZkMigrationStateRecord());
@@ -211,6 +216,7 @@ MetadataResult<ImagePtr> MetadataDelta::finish() {
   OTTLA_TRY_DONE(finish_topics());
   finish_configs();
   finish_brokers();
+  if (remote_logs_.has_value()) next_->remote_logs_ = std::move(*remote_logs_).finish();
   features_changed_ = features_ != nullptr;
   if (features_changed_) next_->features_ = features_;
   next_->transaction_ = std::move(transaction_);
@@ -309,6 +315,7 @@ MetadataResult<> MetadataDelta::replay(const wire::RemoveTopicRecord& record) {
     mutable_counts().add_assignment(partition, -1);
   }
   work_ += static_cast<int64_t>(topic->now->partitions.size() / kRemovalsPerWork);
+  retire_remote_logs(*topic->now);
   topic->now = nullptr;
   topic->partitions.clear();
   return {};
@@ -591,6 +598,16 @@ MetadataResult<> MetadataDelta::replay(const wire::ConfigRecord& record) {
   } else if (const auto at = values.find(record.name.view()); at != values.end()) {
     values.erase(at);
   }
+  const bool ends_tiering = resource.type == ConfigResource::Type::topic &&
+                            record.name.view() == settings::kRemoteStorageEnable.name &&
+                            parse_boolean(record.value.or_empty()) != true;
+  if (!ends_tiering) return {};
+  const TopicImage* known = before_->find_topic(resource.name);
+  if (const TopicImage* topic = known == nullptr ? nullptr : current_topic(known->id)) retire_remote_logs(*topic);
+  for (const TopicDelta& topic : topics_) {
+    if (topic.before == nullptr && topic.now != nullptr && topic.now->name == resource.name)
+      retire_remote_logs(*topic.now);
+  }
   return {};
 }
 
@@ -698,6 +715,55 @@ MetadataResult<> MetadataDelta::store_opaque(const wire::RecordEnvelope& record,
   return {};
 }
 
+// --- Remote logs
+
+MetadataDelta::RemoteLogsEditor& MetadataDelta::mutable_remote_logs() {
+  if (!remote_logs_.has_value()) remote_logs_.emplace(before_->remote_logs_);
+  return *remote_logs_;
+}
+
+const TopicImage* MetadataDelta::current_topic(const TopicId& id) const {
+  const size_t* place = topic_indexes_.find(id);
+  return place != nullptr ? topics_[*place].now.get() : before_->find_topic(id);
+}
+
+MetadataResult<> MetadataDelta::replay(const wire::RemoteLogRecord& record) {
+  std::optional<RemoteLog> read = read_remote_log(record);
+  if (!read.has_value() || (record.is_removed && !read->is_tombstone())) return metadata_error("an invalid remote log");
+  const TopicImage* topic = current_topic(read->topic);
+  if (!read->is_tombstone() && (topic == nullptr || topic->find(read->index) == nullptr))
+    return metadata_error("no partition " + std::to_string(record.partition_id) + " of topic " + read->topic.text());
+  const auto log = std::make_shared<const RemoteLog>(std::move(*read));
+  if (record.is_removed) {
+    mutable_remote_logs().erase(MetadataImage::ByRemoteLog::key(log));
+  } else {
+    mutable_remote_logs().put(log);
+  }
+  changed_remote_logs_.push_back(log);
+  return {};
+}
+
+// No record is written for this, so that even a topic with very many partitions is deleted in one step. A folder that
+// belongs to another cluster gets no tombstone, because nobody here may empty it.
+void MetadataDelta::retire_remote_logs(const TopicImage& topic) {
+  if (!remote_logs_.has_value() && before_->remote_logs_.empty()) return;
+  RemoteLogsEditor& logs = mutable_remote_logs();
+  for (size_t index = 0; index < topic.partitions.size(); ++index) {
+    const MetadataImage::ByRemoteLog::Key key{false, topic.id, PartitionIndex(static_cast<int32_t>(index)), {}};
+    const RemoteLogPtr* found = logs.find(key);
+    if (found == nullptr) continue;
+    const RemoteLogPtr log = *found;
+    logs.erase(key);
+    changed_remote_logs_.push_back(log);
+    ++work_;
+    if (log->is_read_only()) continue;
+    auto tombstone = std::make_shared<RemoteLog>(*log);
+    tombstone->state = RemoteLogState::deleted;
+    logs.put(tombstone);
+    changed_remote_logs_.push_back(std::move(tombstone));
+  }
+}
+
 // --- The delta between two images
 
 std::unique_ptr<MetadataDelta> MetadataDelta::between(const ImagePtr& before, const ImagePtr& after) {
@@ -737,6 +803,13 @@ void MetadataDelta::find_changes() {
     const ConfigMap* old = before_->configs(resource);
     const ConfigMap* now = after_->configs(resource);
     if (old == nullptr || now == nullptr || *old != *now) changed_configs_.push_back(resource);
+  }
+  for (const auto& [one, other] : {std::pair(before_.get(), after_.get()), std::pair(after_.get(), before_.get())}) {
+    one->for_each_remote_log([&](const RemoteLogPtr& log) {
+      const RemoteLogPtr* same = other->remote_logs_.find(MetadataImage::ByRemoteLog::key(log));
+      if (same == nullptr || **same != *log) changed_remote_logs_.push_back(log);
+      return true;
+    });
   }
   acls_changed_ = credentials_changed_ = client_quotas_changed_ = true;  // not compared: a snapshot is rarely read
   features_changed_ = before_->features() != after_->features();

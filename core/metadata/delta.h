@@ -29,6 +29,10 @@
 
 namespace ottla {
 
+namespace wire {
+struct RemoteLogRecord;
+}
+
 struct MetadataError {
   std::string text;  // readable: which record, and what is wrong with it
 };
@@ -79,6 +83,9 @@ class MetadataDelta {
   [[nodiscard]] std::span<const TopicChange> topics() const { return topic_changes_; }        // in the order of the log
   [[nodiscard]] std::span<const BrokerId> brokers() const { return changed_brokers_; }        // ascending
   [[nodiscard]] std::span<const ConfigResource> configs() const { return changed_configs_; }  // ascending
+  // The remote logs and tombstones that were added, changed or removed. Only their identity is meaningful, and one may
+  // be listed twice.
+  [[nodiscard]] std::span<const RemoteLogPtr> remote_logs() const { return changed_remote_logs_; }
   [[nodiscard]] bool features_changed() const { return features_changed_; }
   [[nodiscard]] bool creates_partitions() const;
   [[nodiscard]] bool acls_changed() const { return acls_changed_; }
@@ -97,6 +104,7 @@ class MetadataDelta {
     std::shared_ptr<TopicImage> now;  // null: deleted
     std::vector<PartitionIndex> partitions;
   };
+  using RemoteLogsEditor = decltype(MetadataImage::remote_logs_)::Editor;
   using ConfigsEditor = std::map<ConfigResource, std::shared_ptr<MetadataImage::ResourceConfigs>>;
 
   template <class Take>
@@ -119,6 +127,7 @@ class MetadataDelta {
   MetadataResult<> replay(const wire::ConfigRecord& record);
   MetadataResult<> replay(const wire::FeatureLevelRecord& record);
   MetadataResult<> replay(const wire::ProducerIdsRecord& record);
+  MetadataResult<> replay(const wire::RemoteLogRecord& record);
 
   TopicDelta* mutable_topic(const TopicId& id);  // null: the topic does not exist
   ClusterCounts& mutable_counts();
@@ -128,6 +137,9 @@ class MetadataDelta {
   void put_partition(TopicDelta& topic, size_t index, PartitionImage partition);
   MetadataResult<BrokerImage*> mutable_broker(int32_t id, int64_t epoch);
   ConfigMap& mutable_configs(const ConfigResource& resource);
+  RemoteLogsEditor& mutable_remote_logs();
+  [[nodiscard]] const TopicImage* current_topic(const TopicId& id) const;
+  void retire_remote_logs(const TopicImage& topic);
   MetadataResult<> store_opaque(const wire::RecordEnvelope& record, BytesView bytes);
 
   MetadataResult<> finish_topics();
@@ -145,6 +157,7 @@ class MetadataDelta {
   std::map<BrokerId, std::shared_ptr<BrokerImage>> broker_changes_;  // only changed brokers; null: removed
   std::shared_ptr<FeatureMap> features_;                             // null: unchanged
   ConfigsEditor configs_;
+  std::optional<RemoteLogsEditor> remote_logs_;
   std::map<std::string, MetadataImage::OpaqueRecordPtr> opaque_;  // null: removed
   std::shared_ptr<std::vector<Bytes>> transaction_;
   // The next image's list of replica sets, its counts and its journal positions, while they can still change.
@@ -163,6 +176,7 @@ class MetadataDelta {
   std::vector<TopicChange> topic_changes_;
   std::vector<BrokerId> changed_brokers_;
   std::vector<ConfigResource> changed_configs_;
+  std::vector<RemoteLogPtr> changed_remote_logs_;
 };
 
 }  // namespace ottla

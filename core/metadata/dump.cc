@@ -1,6 +1,7 @@
 // Prints an image as text. The simulator hashes it. Equal images give equal texts, whatever records made them.
 #include "core/foundation/base/json_writer.h"
 #include "core/metadata/image.h"
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/wire/codec.h"
 #include "core/protocol/wire/internal_records.h"
 
@@ -102,6 +103,12 @@ std::string MetadataImage::dump() const {
   });
   out += "producer ids from " + std::to_string(next_producer_id_.value()) + "\n";
   for_each_opaque_record([&](BytesView record) { add_opaque(out, record); });
+  for_each_remote_log([&](const RemoteLogPtr& log) {
+    RecordList record;
+    add_remote_log(*log, record);
+    add_opaque(out, record[0]);
+    return true;
+  });
   if (in_transaction()) out += "transaction of " + std::to_string(transaction_->size()) + " records\n";
   return out;
 }

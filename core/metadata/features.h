@@ -47,6 +47,8 @@ inline constexpr int16_t kGrayFailures = 1;
 inline constexpr int16_t kCaRotation = 1;  // the requests of `ottla ca`, and files with two CAs
 // ConditionsRequest, DigestRequest, and the file ottla.differences.
 inline constexpr int16_t kSelfChecks = 2;
+// The topic setting remote.storage.enable, RemoteLogRecord, and the requests that change one.
+inline constexpr int16_t kTieredStorage = 3;
 }  // namespace ottla_version
 int16_t highest_ottla_version();
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/handles/tiering.h"
+#include "core/foundation/model/settings.h"
+
 namespace ottla {
 
 const PartitionImage* TopicImage::find(PartitionIndex index) const {
@@ -53,6 +56,23 @@ std::vector<ConfigResource> MetadataImage::config_resources(ConfigResource::Type
       },
       &from);
   return found;
+}
+
+bool MetadataImage::is_tiered(const TopicImage& topic) const {
+  const ConfigMap* values = configs(ConfigResource::Type::topic, topic.name);
+  const auto found =
+      values == nullptr ? ConfigMap::const_iterator() : values->find(settings::kRemoteStorageEnable.name);
+  return values != nullptr && found != values->end() && parse_boolean(found->second) == true;
+}
+
+RemoteLogPtr MetadataImage::remote_log(const TopicId& topic, PartitionIndex index) const {
+  const RemoteLogPtr* found = remote_logs_.empty() ? nullptr : remote_logs_.find({false, topic, index, {}});
+  return found == nullptr ? nullptr : *found;
+}
+
+RemoteLogPtr MetadataImage::tombstone(const TopicId& topic, const RemoteFolder& folder) const {
+  const RemoteLogPtr* found = remote_logs_.find({true, topic, folder.index, folder.id});
+  return found == nullptr ? nullptr : *found;
 }
 
 int16_t MetadataImage::feature(std::string_view name) const {

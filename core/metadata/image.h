@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "core/foundation/base/uuid.h"
 #include "core/foundation/model/ids.h"
 #include "core/foundation/model/journal_position.h"
+#include "core/foundation/model/remote_log.h"
 #include "core/metadata/partition_image.h"
 #include "core/metadata/shared_map.h"
 
@@ -154,6 +156,24 @@ class MetadataImage {
     });
   }
 
+  // Whether the topic has remote.storage.enable. Only such a topic's partitions have remote logs.
+  [[nodiscard]] bool is_tiered(const TopicImage& topic) const;
+  // Null until a leader of the tiered partition has created it.
+  [[nodiscard]] RemoteLogPtr remote_log(const TopicId& topic, PartitionIndex index) const;
+  // A remote log becomes a tombstone when its topic is deleted or stops being tiered. Null if there is no such one.
+  [[nodiscard]] RemoteLogPtr tombstone(const TopicId& topic, const RemoteFolder& folder) const;
+  // Visits the remote logs of partitions and then the tombstones, or only the tombstones.
+  // `visit` takes a const RemoteLogPtr& and returns whether to continue.
+  template <class Visit>
+  void for_each_remote_log(Visit&& visit) const {
+    remote_logs_.for_each(visit);
+  }
+  template <class Visit>
+  void for_each_tombstone(Visit&& visit) const {
+    const ByRemoteLog::Key first{true, {}, {}, {}};
+    remote_logs_.for_each(visit, &first);
+  }
+
   // Finalized levels by feature; metadata.version is one of them.
   [[nodiscard]] const FeatureMap& features() const { return *features_; }
   [[nodiscard]] int16_t feature(std::string_view name) const;  // 0: not finalized
@@ -214,6 +234,13 @@ class MetadataImage {
     using Key = std::string_view;
     static Key key(const OpaqueRecordPtr& opaque) { return opaque->key; }
   };
+  // A partition has one remote log, and a tombstone for each time that its tiering was turned off.
+  struct ByRemoteLog {
+    using Key = std::tuple<bool, TopicId, PartitionIndex, Uuid>;
+    static Key key(const RemoteLogPtr& log) {
+      return {log->is_tombstone(), log->topic, log->index, log->is_tombstone() ? log->folder.id : Uuid()};
+    }
+  };
   using SetsList = std::array<SharedReplicaSets, 256>;  // by hash
 
   Offset end_{0};
@@ -229,6 +256,7 @@ class MetadataImage {
   ProducerId next_producer_id_{0};
   SharedMap<OpaqueRecordPtr, ByOpaqueKey> opaque_;
   size_t client_quota_count_ = 0;
+  SharedMap<RemoteLogPtr, ByRemoteLog> remote_logs_;
   std::shared_ptr<const std::vector<Bytes>>
       transaction_;                              // the records of the running transaction; null when there is none
   std::shared_ptr<const SetsList> recent_sets_;  // sets that new partitions may share; not part of the state

@@ -3,6 +3,6 @@
 
 namespace ottla {
 
-int16_t highest_ottla_version() { return ottla_version::kSelfChecks; }
+int16_t highest_ottla_version() { return ottla_version::kTieredStorage; }
 
 }  // namespace ottla

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/wire/records/metadata_log.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 
@@ -171,6 +172,10 @@ void SnapshotEncoder::add_rest() {
     record.next_producer_id = image_.next_producer_id().value();
     records_.add(record);
   }
+  image_.for_each_remote_log([&](const RemoteLogPtr& log) {
+    add_remote_log(*log, records_);
+    return true;
+  });
   image_.for_each_opaque_record([&](BytesView record) { records_.add_encoded(record); });
 }
 

@@ -430,6 +430,10 @@ void ProduceOperation::append(PartitionStatus& part) {
         "The topic is a read-only mirror, or is being restored. `ottla mirror promote` lets producers write to a "
         "mirror.");
   }
+  if (access.replica->is_read_only()) {
+    return fail(part, ErrorCode::policy_violation,
+                "The topic is attached read-only. `ottla tier take-over` lets producers write to it.");
+  }
   if (request_->acks == kAcksAll && !access.replica->has_min_isr()) {
     return fail(part, ErrorCode::not_enough_replicas);
   }

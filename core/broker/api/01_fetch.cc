@@ -8,7 +8,7 @@
 // The first partition that has records returns at least one batch, however large. Partitions are served in the order of
 // the request, except that in a session those that returned records last time come last. Records that must first be
 // read from disk and checked are read by a job. A fetch that has no other records waits for that job even beyond
-// max_wait_ms.
+// max_wait_ms. For records in the bucket it waits until remote.fetch.max.wait.ms, and their read outlives it.
 //
 // Sessions work as in Kafka (fetch_sessions.h). A partition's error is returned at once. An unknown topic is an
 // exception, because it may be created while the fetch waits for the other partitions. A fetch for an offset beyond the
@@ -35,6 +35,7 @@
 #include "core/broker/partitions/partition_module.h"
 #include "core/broker/runtime/metrics.h"
 #include "core/broker/runtime/purgatory.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limits/fetch.h"
 #include "core/foundation/model/limits/wire.h"
 #include "core/protocol/wire/messages/01_fetch.h"
@@ -165,6 +166,7 @@ class FetchOperation {
   int64_t readable_count_ = 0;
   int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
+  bool has_awaited_bucket_ = false;
 
   // While a fetch without a session is parked, this maps each log to its requested partition, sorted by log.
   std::span<WatchedLog> watched_;
@@ -395,6 +397,7 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
   readable_count_ += int64_t{item.totals.readable} - int64_t{before.readable};
   unconfirmed_count_ += int64_t{item.totals.unconfirmed} - int64_t{before.unconfirmed};
   refused_ |= read.refused;
+  has_awaited_bucket_ |= read.remote;
   return read;
 }
 
@@ -557,6 +560,8 @@ void FetchOperation::wait(FetchOperation&& operation, bool past_max_wait) {
   }
   past_max_wait |= operation.awaits_confirmation() && !operation.is_paused();
   Instant until = past_max_wait ? operation.context_->received() + kDiskWaitMax : operation.deadline();
+  if (past_max_wait && operation.has_awaited_bucket_)
+    until = operation.context_->received() + operation.services_->milliseconds(settings::kRemoteFetchMaxWaitMs);
   if (operation.awaits_confirmation()) until = operation.services_->now + kConfirmationWaitMax;
   if (operation.is_paused()) until = Instant::never();
   Purgatory& purgatory = operation.purgatory();

@@ -2,15 +2,17 @@
 //
 // A negative timestamp names a special offset, which is returned at once. A real timestamp is searched for by a job,
 // one partition after the other, because the search may have to read from disk and decompress. A record that the client
-// may not read yet counts as not found.
+// may not read yet counts as not found. The offsets that only the bucket has are searched first, for all partitions at once.
 //
 //   -1  the end of what may be read: the high watermark, or the last stable offset for read_committed. For
 //       replica id -2, which tools use, it is the log end, and followers serve it, too
-//   -2  the log start offset. So is -4, since everything is on the broker's own disk
+//   -2  the log start offset
 //   -3  the first record with the largest timestamp among those that may be read. (Kafka takes the largest in the
 //       log. So it returns a deleted offset if that one lies below the log start, and nothing if it may not be read
 //       yet, as is usual for the newest record of a busy partition.)
-//   -5, -6  offsets in tiered storage, which does not exist here. The result is -1
+//   -4  the first offset on the broker's own disk
+//   -5  the last offset in the bucket, or -1 if there is none
+//   -6  the first offset that has yet to be uploaded, or -1 if the partition is not tiered
 //   other negative numbers, and those that the request's version does not have: UNSUPPORTED_VERSION
 //
 // Version 0 lists the base offsets of segments, newest first. In that version a segment's time is the largest timestamp
@@ -29,8 +31,10 @@
 #include "core/broker/api/request_steps.h"
 #include "core/broker/api/services.h"
 #include "core/broker/partitions/partition_module.h"
+#include "core/broker/partitions/remote_access.h"
 #include "core/foundation/base/hash_map.h"
 #include "core/foundation/io/job.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/protocol/wire/messages/02_list_offsets.h"
 #include "core/storage/log/read/offset_for_time.h"
@@ -75,6 +79,8 @@ struct Search {
   Offset end;
   // A failed search for a timestamp is repeated only once.
   bool has_failed = false;
+  // This is the index of the search's part in Operation::remote, if the partition is tiered.
+  std::optional<size_t> remote{};
 };
 
 struct Operation {
@@ -83,17 +89,42 @@ struct Operation {
   Response response;
   // These searches have not been completed yet.
   std::span<Search> searches;
+  std::vector<RemoteSearch> remote{};
+  Instant remote_deadline{};
 };
 
 void continue_search(Operation&& operation);
+
+// Sets the result of the operation's first search.
+void set_result(const Operation& operation, bool has_failed, RecordSearch::Failed why,
+                const std::optional<RecordSearch::Found>& found) {
+  Response::Partition& result = *operation.searches[0].result;
+  if (why == RecordSearch::Failed::exceeds_memory) {
+    const Services& services = *operation.services;
+    report_limit(*services.sink, Limit::job_memory, operation.context->account_name(), services.memory.of_one_job());
+    result.error_code = static_cast<int16_t>(ErrorCode::message_too_large);
+  } else if (why == RecordSearch::Failed::exceeds_record_size) {
+    result.error_code = static_cast<int16_t>(ErrorCode::invalid_record);
+  } else if (has_failed) {
+    result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
+  } else if (found.has_value() && found->offset < operation.searches[0].end) {
+    result.offset = found->offset.value();
+    result.timestamp = found->timestamp.ms();
+    result.leader_epoch = found->epoch.value();
+  }
+}
 
 class DelayedSearch final : public DelayedOperation {
  public:
   explicit DelayedSearch(Operation&& operation, JobQueue::Handle job = {})
       : operation_(std::move(operation)), job_(std::move(job)) {}
 
-  // Apart from the end of its job, only the deadline or the broker's stop wakes the request.
-  bool wake(Wake, LogNumber) override {
+  // Only a request that waits for the bucket watches a log.
+  bool wake(Wake why, LogNumber) override {
+    if (why == Wake::advanced) {
+      continue_search(std::move(operation_));
+      return true;
+    }
     for (Search& search : operation_.searches) {
       search.result->error_code = static_cast<int16_t>(ErrorCode::request_timed_out);
     }
@@ -108,7 +139,10 @@ class DelayedSearch final : public DelayedOperation {
     const bool may_be_stale = search.damage().has_value() || (search.error() && *search.error() == IoError::not_found);
     const bool is_repeated = may_be_stale && !std::exchange(operation_.searches[0].has_failed, true);
     if (replica != nullptr && replica->log().generation() == search.generation() && !is_repeated) {
-      take(search);
+      const Search& done = operation_.searches[0];
+      const auto found =
+          done.remote.has_value() ? operation_.remote[*done.remote].result(search.found()) : search.found();
+      set_result(operation_, search.has_failed(), search.search().failed(), found);
       operation_.searches = operation_.searches.subspan(1);
     }
     continue_search(std::move(operation_));
@@ -118,23 +152,6 @@ class DelayedSearch final : public DelayedOperation {
   [[nodiscard]] bool abandoned() const override { return !operation_.context->open(); }
 
  private:
-  void take(const OffsetForTime& search) {
-    Response::Partition& result = *operation_.searches[0].result;
-    if (search.exceeds_memory()) {
-      const Services& services = *operation_.services;
-      report_limit(*services.sink, Limit::job_memory, operation_.context->account_name(), services.memory.of_one_job());
-      result.error_code = static_cast<int16_t>(ErrorCode::message_too_large);
-    } else if (search.exceeds_record_size()) {
-      result.error_code = static_cast<int16_t>(ErrorCode::invalid_record);
-    } else if (search.has_failed()) {
-      result.error_code = static_cast<int16_t>(ErrorCode::kafka_storage_error);
-    } else if (search.found().has_value() && search.found()->offset < operation_.searches[0].end) {
-      result.offset = search.found()->offset.value();
-      result.timestamp = search.found()->timestamp.ms();
-      result.leader_epoch = search.found()->epoch.value();
-    }
-  }
-
   Operation operation_;
   JobQueue::Handle job_;
 };
@@ -144,11 +161,33 @@ LogResult<JobId> start(const Search& search, Log& log) {
   return log.reader.start_offset_for_time(*search.timestamp, search.end);
 }
 
+// Returns true if the search has nothing more to wait for in the bucket.
+bool advance_remote(Operation& operation, Search& search, const Replica& replica) {
+  if (!search.remote.has_value()) {
+    if (replica.log_start() >= replica.local_start()) return true;
+    search.remote = operation.remote.size();
+    operation.remote.emplace_back(search.timestamp, search.end);
+  }
+  return operation.remote[*search.remote].advance(operation.services->partitions->remote_reader, replica);
+}
+
 // Begins the next search, or responds if none is left.
 void continue_search(Operation&& operation) {
   while (!operation.searches.empty()) {
-    const Search& next = operation.searches[0];
+    Search& next = operation.searches[0];
     Replica* replica = operation.services->partitions->replicas.find(next.log);
+    if (replica != nullptr && replica->ready() && !advance_remote(operation, next, *replica)) {
+      Purgatory& purgatory = *operation.services->purgatory;
+      const Instant deadline = operation.remote_deadline;
+      purgatory.park(std::make_unique<DelayedSearch>(std::move(operation)), deadline, {&next.log, 1});
+      return;
+    }
+    if (next.remote.has_value() && operation.remote[*next.remote].is_final()) {
+      const RemoteSearch& remote = operation.remote[*next.remote];
+      set_result(operation, remote.has_failed(), remote.record_failure(), remote.result(std::nullopt));
+      operation.searches = operation.searches.subspan(1);
+      continue;
+    }
     const auto job = replica != nullptr && replica->ready() ? start(next, replica->log())
                                                             : LogResult<JobId>(Failure(LogError(LogError::not_ready)));
     if (job.ok()) {
@@ -171,9 +210,12 @@ void set_offset(Response::Partition& result, Offset offset, LeaderEpoch epoch) {
 }
 
 // Answers a version 0 request, which lists the base offsets of segments.
-void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
+void list_segments(const Replica& replica, int64_t timestamp, int32_t count_max, Offset end, wire::Arena& arena,
                    Response::Partition& result) {
+  const Log& log = replica.log();
   std::vector<std::pair<Offset, int64_t>> segments;
+  if (replica.log_start() < replica.local_start())
+    segments.emplace_back(replica.log_start(), replica.remote()->root.all.largest_timestamp.ms());
   for (size_t i = 0; i < log.segments.count(); ++i) {
     const Segment& segment = log.segments[i];
     segments.emplace_back(std::max(segment.base(), log.log_start()), segment.content().largest_timestamp().ms());
@@ -193,26 +235,38 @@ void list_segments(const Log& log, int64_t timestamp, int32_t count_max, Offset 
   result.old_style_offsets = offsets;
 }
 
+// Resolves the special offsets at which a tier begins or ends. The epoch of an offset is -1 if it is not known without
+// asking the bucket.
+void find_tier_bound(const Replica& replica, int64_t at, Response::Partition& result) {
+  const RemoteLog* remote = replica.remote().get();
+  const auto set = [&](Offset offset) {
+    const bool is_root_start = offset < replica.local_start() && offset == remote->root.start;
+    set_offset(result, offset, is_root_start ? remote->root.start_epoch : replica.log().epochs().at(offset));
+  };
+  if (at == kEarliest) set(replica.log_start());
+  if (at == kEarliestLocal) set(std::max(replica.local_start(), replica.log_start()));
+  if (at == kLatestTiered && remote != nullptr && remote->has_records())
+    set_offset(result, remote->end() - 1, remote->root.all.last_epoch);
+  if (at == kEarliestPending && replica.is_tiered())
+    set(remote != nullptr ? remote->upload_offset() : replica.log_start());
+}
+
 class OffsetLookup {
  public:
   OffsetLookup(const Request& request, RequestContext& context) : request_(request), context_(context) {}
 
   // Resolves a special offset at once, or returns the search that is needed to find the offset.
   std::optional<Search> find(const Request::Partition& partition, const Replica& replica, Response::Partition& result) {
-    const Log& log = replica.log();
     const int64_t at = partition.timestamp;
     const Offset end = replica.readable_end(isolation());
     if (context_.version() == 0) {
-      list_segments(log, at, partition.max_num_offsets, end, context_.arena(), result);
+      list_segments(replica, at, partition.max_num_offsets, end, context_.arena(), result);
       return std::nullopt;
     }
     if (!is_supported(context_.version(), at)) return fail(result, ErrorCode::unsupported_version);
-    switch (at) {
-      case kEarliest:
-      case kEarliestLocal: set_offset(result, log.log_start(), log.epochs().at(log.log_start())); return std::nullopt;
-      case kLatestTiered:
-      case kEarliestPending: return std::nullopt;
-      default: break;
+    if (at == kEarliest || at <= kEarliestLocal) {
+      find_tier_bound(replica, at, result);
+      return std::nullopt;
     }
     if (isolation() != Isolation::log_end && !replica.is_high_watermark_current()) {
       return fail(result, context_.version() >= kOffsetNotAvailableMinVersion ? ErrorCode::offset_not_available
@@ -316,9 +370,14 @@ class OffsetListing : public PartitionSteps<Request, Response> {
     operation.response.topics = topics_;
     if (is_stopping) {
       DelayedSearch(std::move(operation)).wake(DelayedOperation::Wake::stopping, LogNumber(0));
-    } else {
-      continue_search(std::move(operation));
+      return;
     }
+    operation.remote_deadline = services_.now + services_.milliseconds(settings::kRemoteListOffsetsTimeoutMs);
+    for (Search& search : operation.searches) {
+      const Replica* replica = services_.partitions->replicas.find(search.log);
+      if (replica != nullptr && replica->ready()) advance_remote(operation, search, *replica);
+    }
+    continue_search(std::move(operation));
   }
 
  private:

@@ -53,17 +53,6 @@ BytesView first_slice(BytesView batches, Offset log_end, TopicMetrics& counts) {
   return batches.first(size);
 }
 
-// Builds a batch without records at offset `end` - 1, like those that compaction leaves behind.
-Bytes make_empty_batch(Offset end) {
-  BytesBuffer full;
-  BatchBuilder builder;
-  builder.start({.base_offset = end - 1}, full);
-  builder.append({.timestamp = Timestamp::none()});
-  BytesBuffer emptied;
-  append_emptied_batch(BatchView::only(builder.finish()).value(), emptied);
-  return emptied.freeze();
-}
-
 class MirrorOperation {
  public:
   // `checked` has one result per partition with records. It is empty if the request is a query or is not authorized.
@@ -138,7 +127,7 @@ class MirrorOperation {
       result.source_end = report->source_end.value();
       result.problem = context_->arena().copy(report->problem);
     }
-    result.log_start = replica.log_start().value();
+    result.log_start = (request_.is_query ? replica.log_start() : replica.wanted_log_start()).value();
     result.last_stable_offset = replica.last_stable_offset().value();
     result.high_watermark = replica.high_watermark().value();
     result.log_end = replica.log_end().value();
@@ -208,13 +197,15 @@ class MirrorOperation {
     if (const Offset end(partition.skip_to); end > replica.log_end())
       OTTLA_TRY_DONE(append(replica, make_empty_batch(end)));
     if (partition.aborts_transactions) OTTLA_TRY_DONE(abort_transactions(replica));
-    if (partition.log_start >= 0)
-      OTTLA_TRY_DONE(replica.delete_records(std::min(Offset(partition.log_start), replica.high_watermark())));
+    Offset log_start = replica.log_start();
+    if (partition.log_start >= 0) {
+      OTTLA_TRY(log_start, replica.delete_records(std::min(Offset(partition.log_start), replica.high_watermark())));
+    }
     const bool needs_confirmation = partition.log_start >= 0 || partition.aborts_transactions;
     const LeadershipProbe probe{.log = replica.number(),
                                 .epoch = replica.leader_epoch(),
                                 .number = needs_confirmation ? replica.request_leadership_check() : 0,
-                                .log_start = needs_confirmation ? replica.log_start() : Offset(),
+                                .log_start = needs_confirmation ? log_start : Offset(),
                                 .committed_end = replica.log_end()};
     if (probe.is_confirmed(replica)) return {};
     probes_.push_back(probe);

@@ -1,13 +1,16 @@
 // DeleteRecords, versions 0 to 2.
 //
 // The log start offset rises at once, and a segment is deleted when it lies entirely below that offset. Compact-only
-// topics and mirror topics get POLICY_VIOLATION, and internal topics get INVALID_TOPIC_EXCEPTION.
+// topics, mirror topics and attached topics get POLICY_VIOLATION, and internal topics get INVALID_TOPIC_EXCEPTION.
 //
 // The response waits until every replica that may be elected has the new log start offset on disk. Otherwise the next
 // leader would serve the records again. Likewise, an offset that is too high is refused only after those replicas have
 // confirmed that this broker still leads, because a newer leader may have more records. If they do not confirm within
 // kConfirmationWait, this broker may have been replaced, so the client gets NOT_LEADER_OR_FOLLOWER. If the client's own
 // timeout expires first, it gets REQUEST_TIMED_OUT. In both cases the records are still deleted on this broker.
+//
+// The log start offset of a tiered partition rises only when the controller has committed it, and the response waits for
+// that, too.
 
 #include <algorithm>
 #include <utility>
@@ -28,15 +31,17 @@ namespace {
 using Request = wire::DeleteRecordsRequest;
 using Response = wire::DeleteRecordsResponse;
 
-ErrorCode delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
-  if (is_internal_topic(topic.name)) return ErrorCode::invalid_topic_exception;
+// Returns the new log start offset.
+Result<Offset, ErrorCode> delete_records(Services& services, const TopicImage& topic, Replica& replica, Offset offset) {
+  if (is_internal_topic(topic.name)) return Failure(ErrorCode::invalid_topic_exception);
   // A mirror topic's log start offset follows that of its source.
-  if (services.topic_log_config(topic).is_mirror) return kMirrorRefusal;
-  if (!services.topic_log_config(topic).deletes) return ErrorCode::policy_violation;
+  if (services.topic_log_config(topic).is_mirror) return Failure(kMirrorRefusal);
+  if (!services.topic_log_config(topic).deletes || replica.is_read_only()) return Failure(ErrorCode::policy_violation);
   const auto deleted = replica.delete_records(offset);
-  if (deleted.ok()) return ErrorCode::none;
+  if (deleted.ok()) return *deleted;
   // A leader that has just been elected does not know yet what was committed. Clients retry.
-  return deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available : error_code(deleted.error());
+  return Failure(deleted.error() == LogError::not_ready ? ErrorCode::offset_not_available
+                                                        : error_code(deleted.error()));
 }
 
 // If a log is loading, the whole request is handled again later. That repeats the deletions in the other partitions.
@@ -55,16 +60,18 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
       const PartitionAccess access =
           services_.partitions->lookup.access_leader(image, PartitionIndex(partition.partition_index));
       ErrorCode error = check_ready(allowed, access);
-      if (error == ErrorCode::none)
-        error = delete_records(services_, *image, *access.replica, Offset(partition.offset));
+      result.low_watermark = -1;
+      if (error == ErrorCode::none) {
+        const auto deleted = delete_records(services_, *image, *access.replica, Offset(partition.offset));
+        error = deleted.ok() ? ErrorCode::none : deleted.error();
+        if (deleted.ok()) result.low_watermark = deleted->value();
+      }
       result.partition_index = partition.partition_index;
       result.error_code = static_cast<int16_t>(error);
-      result.low_watermark = error == ErrorCode::none ? access.replica->log_start().value() : -1;
       const bool depends = error == ErrorCode::none || error == ErrorCode::offset_out_of_range;
       const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
       const Offset log_start(result.low_watermark);
-      if (!depends || (probe_number == 0 && access.replica->log().durability.durable_log_start() >= log_start))
-        continue;
+      if (!depends || (probe_number == 0 && access.replica->durable_log_start() >= log_start)) continue;
       probes_.push_back({access.number, access.replica->leader_epoch(), probe_number, log_start});
       unconfirmed_.push_back(&result);
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/broker/partitions/partition_module.h"
+#include "core/broker/partitions/remote_access.h"
 #include "core/storage/log/files/checksums.h"
 
 namespace ottla {
@@ -53,6 +54,29 @@ bool diverges(const FetchPartition& item, const Log& log, FetchRead& read, const
   return true;
 }
 
+// Adds those of the aborted transactions that overlap the offsets [start, end) to the response.
+void set_aborted(Services& services, std::span<const AbortedTransaction> all, Offset start, Offset end,
+                 FetchRead& read) {
+  const auto aborted =
+      services.partitions->fetch_scratch.aborted.array<wire::FetchResponse::AbortedTransaction>(all.size());
+  size_t count = 0;
+  for (const AbortedTransaction& transaction : all) {
+    if (transaction.last_offset < start || transaction.first_offset >= end) continue;
+    aborted[count++] = {.producer_id = transaction.producer_id.value(),
+                        .first_offset = transaction.first_offset.value()};
+  }
+  read.response.aborted_transactions = wire::Array<wire::FetchResponse::AbortedTransaction>(aborted.first(count));
+}
+
+// A small batch may overlap thousands of aborted transactions, so their list also counts against the size limit.
+void take_records(Services& services, FileSlice records, FetchRead& read, FetchLimits& limits) {
+  const auto aborted_count = static_cast<int64_t>(read.response.aborted_transactions.or_empty().size());
+  services.budget.spend(aborted_count / 32);
+  limits.size_left -= std::min(limits.size_left, records.size + 16 * aborted_count);
+  limits.at_least_one = false;
+  read.records = std::move(records);
+}
+
 // Adds the aborted transactions to the response. Returns false if they are not all in memory, in which case either a
 // job has started to read them from disk or the response has an error.
 bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offset end, FetchRead& read,
@@ -67,13 +91,7 @@ bool list_aborted(Services& services, Log& log, const FetchPartition& item, Offs
     if (!read.cold) refuse(read, ErrorCode::kafka_storage_error, limits);
     return false;
   }
-  const auto aborted =
-      services.partitions->fetch_scratch.aborted.array<wire::FetchResponse::AbortedTransaction>(found->aborted.size());
-  for (size_t i = 0; i < aborted.size(); ++i) {
-    aborted[i] = {.producer_id = found->aborted[i].producer_id.value(),
-                  .first_offset = found->aborted[i].first_offset.value()};
-  }
-  read.response.aborted_transactions = wire::Array<wire::FetchResponse::AbortedTransaction>(aborted);
+  set_aborted(services, found->aborted, item.offset, end, read);
   return true;
 }
 
@@ -107,12 +125,24 @@ void read_records(Services& services, Log& log, FetchPartition& item, Offset end
   if (limits.isolation == Isolation::committed && !list_aborted(services, log, item, found->end_max, read, limits)) {
     return;
   }
-  // A small batch may overlap thousands of aborted transactions, so their list also counts against the size limit.
-  const auto aborted_count = static_cast<int64_t>(read.response.aborted_transactions.or_empty().size());
-  services.budget.spend(aborted_count / 32);
-  limits.size_left -= std::min(limits.size_left, found->records.size + 16 * aborted_count);
-  limits.at_least_one = false;
-  read.records = std::move(found->records);
+  take_records(services, std::move(found->records), read, limits);
+}
+
+// A failure is never OFFSET_OUT_OF_RANGE, because that would make the consumer skip the records.
+void read_remote_records(Services& services, const Replica& replica, const FetchPartition& item, Offset end,
+                         FetchRead& read, FetchLimits& limits) {
+  using Outcome = remote::RemoteRead::Outcome;
+  remote::RemoteRead found = services.partitions->remote_reader.read(
+      remote_source(replica), {.offset = item.offset,
+                               .end = end,
+                               .size_max = std::min<int64_t>(std::max(item.size_max, 0), limits.size_left),
+                               .at_least_one = limits.at_least_one});
+  if (found.outcome == Outcome::failed) return refuse(read, ErrorCode::kafka_storage_error, limits);
+  read.cold = read.remote = found.outcome == Outcome::pending;
+  if (found.read.records.size == 0) return;
+  if (limits.isolation == Isolation::committed)
+    set_aborted(services, found.block->aborted, item.offset, found.read.end_max, read);
+  take_records(services, std::move(found.read.records), read, limits);
 }
 
 // Returns a replica in the consumer's rack that is up, is in sync and has the offset. Returns kNoBroker if the consumer
@@ -193,13 +223,19 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     return read;
   }
   Log& log = replica.log();
-  if (item.offset < log.log_start()) {
+  // A follower's image may be too old to say that the leader has these records in the bucket.
+  const bool is_remote = item.offset < replica.local_start();
+  if (is_remote && !replica.is_leader()) {
+    refuse(read, ErrorCode::not_leader_or_follower, limits);
+    return read;
+  }
+  if (item.offset < replica.log_start()) {
     refuse(read, ErrorCode::offset_out_of_range, limits);
     return read;
   }
   read.response.high_watermark = replica.high_watermark().value();
   read.response.last_stable_offset = replica.last_stable_offset().value();
-  read.response.log_start_offset = log.log_start().value();
+  read.response.log_start_offset = replica.log_start().value();
   // Records that this replica copied as a follower may already have been compacted. So the response says that
   // tombstones may be missing anywhere below the start of the current leader epoch.
   if (limits.includes_compaction && !log.epochs().empty()) {
@@ -214,7 +250,7 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
     refuse(read, replica.is_leader() ? ErrorCode::offset_out_of_range : ErrorCode::offset_not_available, limits);
     return read;
   }
-  if (replica.is_leader() && services.fetch_from_follower && !limits.rack.empty()) {
+  if (replica.is_leader() && services.fetch_from_follower && !is_remote && !limits.rack.empty()) {
     const BrokerId closest =
         preferred_read_replica(services, *topic->find(PartitionIndex(item.index)), replica, item.offset, limits.rack);
     if (closest != kNoBroker) {
@@ -228,7 +264,10 @@ FetchRead read_for_fetch(Services& services, FetchPartition& item, FetchLimits& 
   }
   const Offset end = replica.readable_end(limits.isolation);
   if (item.offset >= end) return read;
-  if (limits.size_left > 0 || limits.at_least_one) read_records(services, log, item, end, read, limits);
+  if (limits.size_left > 0 || limits.at_least_one) {
+    is_remote ? read_remote_records(services, replica, item, end, read, limits)
+              : read_records(services, log, item, end, read, limits);
+  }
   read.more = read.records.size == 0 && !read.refused;
   return read;
 }

@@ -10,6 +10,7 @@
 #include "core/broker/registry/registry_module.h"
 #include "core/broker/security/security_module.h"
 #include "core/broker/shares/share_module.h"
+#include "core/broker/tiering/tiering_module.h"
 #include "core/broker/transactions/transaction_module.h"
 
 namespace ottla {
@@ -30,8 +31,9 @@ Result<void, StartError> Services::open() {
   transactions = std::make_unique<TransactionModule>(*this, peers, *partitions, groups->coordinators);
   shares = std::make_unique<ShareModule>(*this, *partitions, groups->coordinators);
   registry = std::make_unique<RegistryModule>(*this, peers, partitions->replicas, *security);
+  tiering = std::make_unique<TieringModule>(*this, *partitions);
   health = std::make_unique<HealthModule>(*this, peers, *partitions, *control, groups->coordinators,
-                                          *transactions->coordinators);
+                                          *transactions->coordinators, *tiering);
   append_queue = AppendQueue::make(*this);
   return {};
 }

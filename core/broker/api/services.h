@@ -18,6 +18,7 @@ class PeerRequests;
 class RegistryModule;
 class SecurityModule;
 class ShareModule;
+class TieringModule;
 class TransactionModule;
 
 struct Services : BrokerRuntime {
@@ -44,6 +45,7 @@ struct Services : BrokerRuntime {
   std::unique_ptr<TransactionModule> transactions;
   std::unique_ptr<ShareModule> shares;
   std::unique_ptr<RegistryModule> registry;
+  std::unique_ptr<TieringModule> tiering;
   std::unique_ptr<HealthModule> health;
   std::unique_ptr<AppendQueue> append_queue;
 };

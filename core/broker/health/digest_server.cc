@@ -190,7 +190,7 @@ std::optional<DigestResponse> DigestServer::begin_digest(Task& task, Replica& re
 }
 
 DigestResponse DigestServer::describe(const Replica& replica) const {
-  return {.log_start = replica.log_start(),
+  return {.log_start = replica.local_start(),
           .last_stable_offset = replica.last_stable_offset(),
           .high_watermark = replica.high_watermark(),
           .compacts = replica.log().settings().compacts,

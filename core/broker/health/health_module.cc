@@ -10,12 +10,13 @@ namespace ottla {
 
 HealthModule::HealthModule(BrokerRuntime& runtime, PeerRequests& peers, PartitionModule& partitions,
                            ControlModule& control, GroupCoordinators& group_coordinators,
-                           TransactionCoordinators& transaction_coordinators)
+                           TransactionCoordinators& transaction_coordinators, const TieringModule& tiering_module)
     : broker(runtime),
       replicas(partitions.replicas),
       groups(group_coordinators),
       transactions(transaction_coordinators),
       clock(control.clock),
+      tiering(tiering_module),
       isolation(broker, peers),
       foreign_nodes(broker),
       directories(broker, partitions.directories, replicas, partitions.disk_monitors),

@@ -25,13 +25,15 @@ namespace ottla {
 class ControlModule;
 class GroupCoordinators;
 class PartitionModule;
+class TieringModule;
 class TransactionCoordinators;
 
 class HealthModule {
  public:
   // The references must be valid in every call. The destructor does not use the coordinators, which are gone by then.
   HealthModule(BrokerRuntime& runtime, PeerRequests& peers, PartitionModule& partitions, ControlModule& control,
-               GroupCoordinators& group_coordinators, TransactionCoordinators& transaction_coordinators);
+               GroupCoordinators& group_coordinators, TransactionCoordinators& transaction_coordinators,
+               const TieringModule& tiering_module);
 
   // --- The phases of a tick, in their order
   void begin_tick() { foreign_nodes.tick(); }
@@ -52,6 +54,7 @@ class HealthModule {
   GroupCoordinators& groups;
   TransactionCoordinators& transactions;
   const ClockCheck& clock;
+  const TieringModule& tiering;
 
   IsolationCheck isolation;
   ForeignNodes foreign_nodes;

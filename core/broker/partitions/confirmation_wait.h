@@ -31,7 +31,7 @@ struct LeadershipProbe {
   Offset committed_end{};
 
   [[nodiscard]] bool is_confirmed(const Replica& replica) const {
-    return replica.has_confirmed(number) && replica.log().durability.durable_log_start() >= log_start &&
+    return replica.has_confirmed(number) && replica.durable_log_start() >= log_start &&
            replica.high_watermark() >= committed_end;
   }
 };

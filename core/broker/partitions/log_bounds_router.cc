@@ -47,12 +47,13 @@ std::pair<Offset, Offset> LogBoundsRouter::local_bounds(const EndOffsetsRequest:
   const PartitionImage* image = broker_.image->find_partition(partition.topic, partition.index);
   if (image == nullptr || image->leader != broker_.self) return kUnknown;
   if (const Replica* replica = replicas_.table().peek({partition.topic, partition.index})) {
-    const bool knows = replica->state() == ReplicaState::leading && replica->is_high_watermark_current();
+    const bool knows =
+        replica->state() == ReplicaState::leading && replica->ready() && replica->is_high_watermark_current();
     return knows ? std::pair(replica->log_start(), replica->high_watermark()) : kUnknown;
   }
   const TopicImage* topic = broker_.image->find_topic(partition.topic);
   const Log* log = replicas_.logs().find(*topic, partition.index);
-  if (image->replicas().size() > 1) return kUnknown;
+  if (image->replicas().size() > 1 || broker_.image->is_tiered(*topic)) return kUnknown;
   // A log is created on first use, so a missing log is empty.
   if (log == nullptr) return {Offset(0), Offset(0)};
   if (log->ends_known()) return {log->log_start(), log->log_end()};

@@ -47,7 +47,12 @@ void write_logs(PrometheusPage& page, const ReplicaManager& replicas, size_t par
     }
   };
   known("ottla_log_size_bytes", "Bytes of a log's segments.", [](const Log& log) { return log.size(); });
-  known("ottla_log_start_offset", "First offset of a log.", [](const Log& log) { return log.log_start().value(); });
+  known("ottla_log_start_offset", "First offset of a log, which may be in the bucket.", [&](const Log& log) {
+    const RemoteLogPtr remote = replicas.applier().image().remote_log(log.topic_id(), log.partition().partition);
+    return (remote != nullptr ? remote->start : log.log_start()).value();
+  });
+  known("ottla_log_local_start_offset", "First offset of a log that is on this node's disk.",
+        [](const Log& log) { return log.log_start().value(); });
   known("ottla_log_end_offset", "End offset of a log.", [](const Log& log) { return log.log_end().value(); });
   known("ottla_log_high_watermark", "High watermark of a log: consumers read up to it.",
         [](const Log& log) { return log.last_high_watermark().value(); });

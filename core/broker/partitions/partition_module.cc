@@ -72,6 +72,15 @@ PartitionModule::PartitionModule(BrokerRuntime& broker, PeerRequests& peers, Ope
       rejected_batches(*broker.sink, broker.now),
       internal_appends(broker, lookup, replicas, *broker.topics, *broker.purgatory),
       producer(broker, leaders, replicas, internal_appends, validator),
+      remote_reader({.bucket = broker.options.bucket,
+                     .layout = broker.options.remote_layout,
+                     .memory_size_max = broker.memory.of(MemoryPart::remote_storage),
+                     .codec_size_max = broker.memory.of_one_job(),
+                     .wake =
+                         [this](LogNumber log) {
+                           if (Replica* replica = replicas.find(log)) replica->mark_changed();
+                         }},
+                    *broker.settings, *broker.jobs, *broker.sink, broker.now),
       fetch_sessions(static_cast<size_t>(broker.settings->get(settings::kMaxIncrementalFetchSessionCacheSlots)),
                      *broker.purgatory, *broker.entropy, *broker.sink, broker.memory.of(MemoryPart::fetch_sessions)) {
   broker.cluster_id = directories.cluster_id;
@@ -81,7 +90,9 @@ PartitionModule::PartitionModule(BrokerRuntime& broker, PeerRequests& peers, Ope
 }
 
 Instant PartitionModule::next_deadline() const {
-  return std::min(replicas.next_deadline(), broker_.is_closing() ? Instant::never() : leaders.next_deadline());
+  if (broker_.is_closing()) return replicas.next_deadline();
+  const Instant next = std::min(replicas.next_deadline(), leaders.next_deadline());
+  return remote_reader.is_idle() ? next : std::min(next, remote_reader.next_deadline());
 }
 
 void PartitionModule::apply(const MetadataDelta& delta) {
@@ -97,6 +108,7 @@ void PartitionModule::finish_apply(const MetadataDelta& delta) {
 // The request that waits for the job sees its result first. The log then takes the result over, and wakes the other
 // requests that wait for that log.
 void PartitionModule::completed(JobId id, JobResult result) {
+  if (result->uses_bucket() && remote_reader.completed(id, *result)) return;
   cold_reads.ended(id);
   broker_.purgatory->job_ended(id, *result);
   replicas.completed(id, std::move(result));

@@ -25,6 +25,7 @@
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/disk_monitor.h"
 #include "core/replication/replica/replica_manager.h"
+#include "core/storage/remote/reader.h"
 
 namespace ottla {
 
@@ -55,7 +56,10 @@ class PartitionModule {
   // The references must outlive this object.
   PartitionModule(BrokerRuntime& broker, PeerRequests& peers, OpenDirectories opened);
 
-  void tick(const NodeHealth& health) { replicas.tick(broker_.now, broker_.wall, health); }
+  void tick(const NodeHealth& health) {
+    replicas.tick(broker_.now, broker_.wall, health);
+    if (!remote_reader.is_idle() && !broker_.is_closing()) remote_reader.tick();
+  }
   bool turn() { return !broker_.is_closing() && leaders.turn(); }
   [[nodiscard]] Instant next_deadline() const;
   void apply(const MetadataDelta& delta);
@@ -93,6 +97,7 @@ class PartitionModule {
 
   // --- Fetch
   ColdReads cold_reads;
+  remote::Reader remote_reader;
   FetchScratch fetch_scratch;
   FetchSessions fetch_sessions;
 };

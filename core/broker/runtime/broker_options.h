@@ -17,9 +17,11 @@
 #include "core/foundation/model/memory_budget.h"
 #include "core/foundation/model/settings_values.h"
 #include "core/metadata/image.h"
+#include "core/storage/remote/layout.h"
 
 namespace ottla {
 
+class Bucket;
 class RequestInterceptor;
 class RequestPool;
 class SchemaParser;
@@ -31,6 +33,10 @@ struct BrokerOptions {
   SettingValues* settings = nullptr;
   // There is one disk per data directory, in the order of log.dirs. The disks must outlive the broker.
   std::vector<Disk*> disks;
+  // The bucket of ottla.remote.url, or null. It must outlive the broker and its jobs. The host runs the jobs that use it
+  // on up to kBucketThreadsMax threads of their own, and cancels them when the broker has stopped.
+  Bucket* bucket = nullptr;
+  remote::Layout remote_layout{};
   // The listeners are indexed by ListenerId.
   std::vector<BrokerListener> listeners;
   LogSink* sink = nullptr;

@@ -11,6 +11,7 @@
 #include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/limits/units.h"
 #include "core/metadata/features.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla {
 namespace {
@@ -31,7 +32,7 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext
   if (!context.topics.values(*context.broker.image, *topic).get(settings::kDeadLetterGroupEnable)) {
     return unfit("needs errors.deadletterqueue.group.enable=true");
   }
-  if (name == source.log.partition().topic) return unfit("cannot be its own dead-letter topic");
+  if (name == source.replica.partition().topic) return unfit("cannot be its own dead-letter topic");
   const TopicLogConfig& config = context.topics.rules(*context.broker.image, *topic);
   if (config.is_mirror) return unfit("is a read-only mirror");
   if (config.compacted) return unfit("is compacted, which would remove dead letters");
@@ -55,7 +56,7 @@ Result<void, std::string> authorize_dead_letter_owner(const ShareContext& contex
            context.broker.authorizer->authorize({*owner, host->second}, operation, ResourceType::topic, topic).allowed;
   };
   const std::string needs = name->second + " enabled dead letters, and needs ";
-  const std::string& from = source.log.partition().topic;
+  const std::string& from = source.replica.partition().topic;
   const std::string& to = source.settings.dead_letter_topic;
   if (!may(AclOperation::read, from)) return Failure(needs + "READ on the topic " + from);
   if (!may(AclOperation::write, to)) return Failure(needs + "WRITE on the topic " + to);
@@ -68,15 +69,16 @@ std::string source_too_large(const DeadLetterJob::Input& input) {
 
 // Reads the batches of the due records into `input`. Returns false if the first batch is too large.
 Result<bool, ReadStop> read_dead_records(const DeadLetterSource& source, DeadLetterJob::Input& input) {
-  input.bare_end = source.log.log_start();
+  input.bare_end = source.replica.log_start();
   if (input.due.front().first < input.bare_end) return true;
-  OTTLA_TRY(const LogRead read, source.reader.read(source.log, input.due.front().first, kDeadLettersSize));
+  OTTLA_TRY(const SliceReader::Slice read,
+            source.reader.read(source.replica, input.due.front().first, kDeadLettersSize));
   input.bare_end = read.first_base;
   if (read.records.size == 0) return true;
   if (static_cast<size_t>(read.records.size) > input.source_size_max) return false;
   BytesBuffer stored;
   const auto copied = source.reader.copy(read.records, stored);
-  if (!copied.ok()) return Failure(source.reader.on_error(source.log, copied.error()));
+  if (!copied.ok()) return Failure(source.reader.on_error(source.replica.log(), copied.error()));
   input.stored = stored.freeze();
   return true;
 }
@@ -87,7 +89,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
                                                                            const DeadLetterSource& source,
                                                                            std::vector<UnfinishedRange> due) {
   OTTLA_TRY(const TopicImage* topic, find_dead_letter_topic(context, source));
-  const TopicPartition& origin = source.log.partition();
+  const TopicPartition& origin = source.replica.partition();
   Input input{.group = std::string(source.group),
               .source = origin,
               .source_id = source.topic_id.text(),
@@ -98,7 +100,7 @@ Result<std::unique_ptr<DeadLetterJob>, std::string> DeadLetterJob::prepare(const
               .source_size_max = uncompressed_size_max(context.broker.memory),
               .now = context.broker.wall,
               .due = std::move(due),
-              .bare_end = source.log.log_end()};
+              .bare_end = source.replica.log_end()};
   // A dead-letter partition without a leader is an error. The write would wait for the election, and meanwhile occupy
   // one of the node's few slots for dead-letter writes.
   if (topic->find(input.partition)->leader == kNoBroker) {

@@ -19,7 +19,7 @@ struct DeadLetterSource {
   std::string_view group;
   TopicId topic_id;
   const ShareSettings& settings;
-  Log& log;
+  Replica& replica;
   SliceReader& reader;
   const SharePartition& state;
   const DeadReasons& reasons;

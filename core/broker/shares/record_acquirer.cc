@@ -5,17 +5,18 @@
 #include "core/foundation/model/limits/shares.h"
 #include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/limits/wire.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla {
 
-Result<Acquisition, ReadStop> RecordAcquirer::acquire(Log& log, Offset end, ShareFetchLimits& limits,
+Result<Acquisition, ReadStop> RecordAcquirer::acquire(Replica& replica, Offset end, ShareFetchLimits& limits,
                                                       TurnBudget& budget) {
   Acquisition found;
   const Offset first = state_.first_available().value_or(end);
   if (first >= end) return found;
   work_ = 2;
   if (!acquire_unpacked(first, limits, found)) {
-    const auto walked = walk(log, {first, end}, limits, found);
+    const auto walked = walk(replica, {first, end}, limits, found);
     if (!found.ranges.empty()) {
       choose_bytes(found);
     } else if (!walked.ok()) {
@@ -49,7 +50,7 @@ bool RecordAcquirer::acquire_unpacked(Offset first, ShareFetchLimits& limits, Ac
 
 // --- The walk over batch headers
 
-Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets offsets, ShareFetchLimits& limits,
+Result<void, ReadStop> RecordAcquirer::walk(Replica& replica, SharePartition::Offsets offsets, ShareFetchLimits& limits,
                                             Acquisition& found) {
   // The read is kept close to the expected size of the records to acquire, because the log checks that all of it is in
   // memory.
@@ -57,7 +58,8 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
   constexpr int64_t kReadSizeMax = 16 * limits::kMiB;
   const int64_t expected = record_size_ == 0 ? int64_t{limits::kMiB} : 2 * limits.demand.count * record_size_;
   const int64_t size = std::clamp(std::min(expected, limits.size_left), kReadSizeMin, kReadSizeMax);
-  OTTLA_TRY(const LogRead read, reader_.read(log, offsets.first, size));
+  OTTLA_TRY(const SliceReader::Slice read, reader_.read(replica, offsets.first, size));
+  Log& log = replica.log();
   work_ += 8 + read.records.size / kReadSizeMin;
   state_.skip({offsets.first, std::min(read.first_base, offsets.end)});
   if (read.records.size == 0) return {};
@@ -75,7 +77,7 @@ Result<void, ReadStop> RecordAcquirer::walk(Log& log, SharePartition::Offsets of
     if (batch.last < from) continue;
     state_.skip({from, std::min(batch.base, offsets.end)});
     if (batch.last >= offsets.end) break;
-    OTTLA_TRY(const bool deliverable, is_deliverable(log, batch, offsets.end));
+    OTTLA_TRY(const bool deliverable, is_deliverable(log, read.block.get(), batch, offsets.end));
     if (!deliverable) state_.skip({batch.base, batch.last + 1});
     if (deliverable && !take(batch, limits, found)) break;
     from = state_.first_available(from).value_or(offsets.end);
@@ -107,11 +109,12 @@ bool RecordAcquirer::take(const Header& batch, ShareFetchLimits& limits, Acquisi
 }
 
 // All transactions below `end` have committed or aborted, so the cached list of aborted transactions stays correct.
-Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& batch, Offset end) {
+Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const remote::Block* block, const Header& batch,
+                                                      Offset end) {
   constexpr int64_t kOffsetsPerList = 4096;
   if (batch.attributes.control() || batch.record_count <= 0) return false;
   if (!skips_aborted_ || !batch.attributes.transactional()) return true;
-  if (batch.last < aborted_known_.first || batch.last >= aborted_known_.end) {
+  if (block == nullptr && (batch.last < aborted_known_.first || batch.last >= aborted_known_.end)) {
     const SharePartition::Offsets offsets{batch.last, std::min(batch.last + kOffsetsPerList, end)};
     auto list = log.reader.aborted_in(offsets.first, offsets.end);
     if (!list.ok()) return Failure(ReadStop::failed);
@@ -122,7 +125,7 @@ Result<bool, ReadStop> RecordAcquirer::is_deliverable(Log& log, const Header& ba
     aborted_ = std::move(list->aborted);
     aborted_known_ = offsets;
   }
-  return std::ranges::none_of(aborted_, [&](const AbortedTransaction& aborted) {
+  return std::ranges::none_of(block != nullptr ? block->aborted : aborted_, [&](const AbortedTransaction& aborted) {
     return aborted.producer_id == batch.producer && aborted.first_offset <= batch.last &&
            batch.last < aborted.last_offset;
   });

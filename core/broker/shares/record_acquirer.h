@@ -37,22 +37,26 @@ class RecordAcquirer {
  public:
   // The log must not be truncated while this object lives.
   RecordAcquirer(ShareContext& context, SharePartition& state, bool skips_aborted)
-      : context_(context), state_(state), skips_aborted_(skips_aborted), reader_(context.cold_reads) {}
+      : context_(context),
+        state_(state),
+        skips_aborted_(skips_aborted),
+        reader_(context.cold_reads, context.remote_reader) {}
   ~RecordAcquirer() { drop_unpacked(); }
   RecordAcquirer(const RecordAcquirer&) = delete;
   RecordAcquirer& operator=(const RecordAcquirer&) = delete;
 
   // Acquires records below `end`, with a bounded amount of work per call. The caller must already have skipped all
   // offsets below the log start.
-  Result<Acquisition, ReadStop> acquire(Log& log, Offset end, ShareFetchLimits& limits, TurnBudget& budget);
+  Result<Acquisition, ReadStop> acquire(Replica& replica, Offset end, ShareFetchLimits& limits, TurnBudget& budget);
 
  private:
   using Header = BatchHeaderIterator::Header;
 
   bool acquire_unpacked(Offset first, ShareFetchLimits& limits, Acquisition& found);
-  Result<void, ReadStop> walk(Log& log, SharePartition::Offsets offsets, ShareFetchLimits& limits, Acquisition& found);
+  Result<void, ReadStop> walk(Replica& replica, SharePartition::Offsets offsets, ShareFetchLimits& limits,
+                              Acquisition& found);
   bool take(const Header& batch, ShareFetchLimits& limits, Acquisition& found);
-  Result<bool, ReadStop> is_deliverable(Log& log, const Header& batch, Offset end);
+  Result<bool, ReadStop> is_deliverable(Log& log, const remote::Block* block, const Header& batch, Offset end);
   void choose_bytes(Acquisition& found);
   bool rebuild(const Acquisition& found);
   bool unpack(const Header& batch, const FileSlice& bytes);

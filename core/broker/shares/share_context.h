@@ -22,6 +22,9 @@ class PartitionLookup;
 class SharePartitionLeader;
 class ShareStateRouter;
 class TopicConfigCache;
+namespace remote {
+class Reader;
+}
 
 // The other parts of the broker that share groups use. They must outlive the ShareModule.
 struct ShareDependencies {
@@ -29,6 +32,7 @@ struct ShareDependencies {
   PartitionLookup& partitions;
   TopicConfigCache& topics;
   ColdReads& cold_reads;
+  remote::Reader& remote_reader;
   JobQueue& jobs;
   Purgatory& purgatory;
   ShareStateRouter& router;

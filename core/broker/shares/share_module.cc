@@ -9,8 +9,8 @@ namespace ottla {
 
 ShareModule::ShareModule(BrokerRuntime& broker, PartitionModule& partitions, GroupCoordinators& groups)
     : router_(broker, partitions.leaders, groups),
-      context_({broker, partitions.lookup, *broker.topics, partitions.cold_reads, *broker.jobs, *broker.purgatory,
-                router_, partitions.producer, *broker.metrics},
+      context_({broker, partitions.lookup, *broker.topics, partitions.cold_reads, partitions.remote_reader,
+                *broker.jobs, *broker.purgatory, router_, partitions.producer, *broker.metrics},
                broker.options.turn_work_max),
       sessions_(context_) {}
 

@@ -46,7 +46,7 @@ SharePartitionLeader::SharePartitionLeader(ShareContext& context, SharePartition
     : context_(context),
       key_(std::move(key)),
       reasons_(context.dead_reasons_size),
-      dead_letter_reader_(context.cold_reads),
+      dead_letter_reader_(context.cold_reads, context.remote_reader),
       log_entry_(context.by_log.emplace(LogNumber(0), this)),
       timer_(context.timers.end()) {}
 
@@ -102,7 +102,7 @@ Result<Acquisition, ErrorCode> SharePartitionLeader::acquire(ShareFetchLimits& l
   }
   if (is_busy_ || !has_available(*replica)) return Acquisition();
   const std::optional<Offset> first = state_->first_available();
-  auto found = acquirer_->acquire(replica->log(), readable_end(*replica), limits, budget);
+  auto found = acquirer_->acquire(*replica, readable_end(*replica), limits, budget);
   if (state_->first_available() != first) request_poll();
   is_busy_ = !limits.demand.has_records && has_available(*replica);
   if (found.ok()) return std::move(*found);
@@ -128,7 +128,7 @@ Result<SharePartition::Revival, SharePartition::Refusal> SharePartitionLeader::r
     return Failure(Refusal{ErrorCode::group_id_not_found, "No share group of this name reads the partition."});
   if (!state_.has_value() || !replica.value()->ready())
     return Failure(Refusal{ErrorCode::leader_not_available, "The leader has not loaded the group's state yet."});
-  const Log& log = replica.value()->log();
+  const Replica& log = **replica;
   if (std::ranges::any_of(offsets, [&](Offset offset) { return offset < log.log_start() || offset >= log.log_end(); }))
     return Failure(Refusal{ErrorCode::offset_out_of_range, "The log does not have one of the offsets."});
   context_.budget.spend(1 + static_cast<int64_t>(offsets.size() * (1 + state_->ranges().size() / 1024) / 64));
@@ -169,6 +169,7 @@ void SharePartitionLeader::drop() {
   state_.reset();
   reasons_.clear();
   loaded_.reset();
+  remote_search_.reset();
   is_loading_ = false;
   load_error_ = ErrorCode::none;
   next_load_ = next_dead_letters_ = now();
@@ -236,10 +237,11 @@ void SharePartitionLeader::end_state_waits(bool is_leader) {
 
 void SharePartitionLeader::install(Replica& replica) {
   if (loaded_->next == ShareSnapshot::kUnsettled) settle_start(replica);
-  if (loaded_->next == ShareSnapshot::kUnsettled) return;
+  if (!loaded_.has_value() || loaded_->next == ShareSnapshot::kUnsettled) return;
   const Log& log = replica.log();
-  const Offset epoch_end = std::max(divergence_offset(*loaded_, log.epochs()), log.log_start());
-  state_.emplace(*loaded_, leader_epoch_, SharePartition::LogBounds{log.log_start(), log.log_end(), epoch_end},
+  // The epochs below the local start are not known here. The records there are committed, so they cannot have diverged.
+  const Offset epoch_end = std::max(divergence_offset(*loaded_, log.epochs()), replica.local_start());
+  state_.emplace(*loaded_, leader_epoch_, SharePartition::LogBounds{replica.log_start(), log.log_end(), epoch_end},
                  settings_.rules);
   acquirer_.emplace(context_, *state_, settings_.reads_committed);
   loaded_.reset();
@@ -259,18 +261,26 @@ void SharePartitionLeader::settle_start(Replica& replica) {
     return;
   }
   const int64_t since_ms = std::max<int64_t>(context_.broker.wall.ms() - settings_.start_age->ms(), 0);
-  const auto job = replica.log().reader.start_offset_for_time(Timestamp::from_ms(since_ms), end);
-  if (!job.ok()) return poll_at(now() + kShareLoadPause);
-  is_loading_ = true;
-  const auto on_found = [this, end](const OffsetForTime& search) {
-    is_loading_ = false;
-    loaded_->next = search.found().has_value() ? search.found()->offset : end;
-    if (!search.has_failed()) return;
-    if (search.exceeds_memory())
+  const auto settle = [this, end](bool has_failed, RecordSearch::Failed why,
+                                  const std::optional<RecordSearch::Found>& found) {
+    loaded_->next = found.has_value() ? found->offset : end;
+    if (!has_failed) return;
+    if (why == RecordSearch::Failed::exceeds_memory)
       report_limit(*context_.broker.sink, Limit::job_memory, key_.group, context_.broker.memory.of_one_job());
     loaded_.reset();
     load_error_ = ErrorCode::kafka_storage_error;
     next_load_ = now() + kShareLoadPause;
+  };
+  if (!remote_search_.has_value()) remote_search_.emplace(Timestamp::from_ms(since_ms), Offset(INT64_MAX));
+  if (!remote_search_->advance(context_.remote_reader, replica)) return;
+  const RemoteSearch remote = *std::exchange(remote_search_, std::nullopt);
+  if (remote.is_final()) return settle(remote.has_failed(), remote.record_failure(), remote.result(std::nullopt));
+  const auto job = replica.log().reader.start_offset_for_time(Timestamp::from_ms(since_ms), end);
+  if (!job.ok()) return poll_at(now() + kShareLoadPause);
+  is_loading_ = true;
+  const auto on_found = [this, settle](const OffsetForTime& search) {
+    is_loading_ = false;
+    settle(search.has_failed(), search.search().failed(), search.found());
   };
   context_.purgatory.await_job(*job, std::make_unique<ShareJobWait<OffsetForTime>>(guarded(on_found)),
                                Instant::never());
@@ -312,7 +322,7 @@ void SharePartitionLeader::poll() {
     break;
   }
   if (!state_.has_value() || !replica.value()->ready()) return;
-  prepare_dead_letters(replica.value()->log());
+  prepare_dead_letters(**replica);
   save(replica.value()->log());
   poll_at(std::min(state_->next_deadline(), next_token_check_));
   report_dropped(**replica);
@@ -376,7 +386,7 @@ void SharePartitionLeader::save(const Log& log) {
 
 // --- Dead letters
 
-void SharePartitionLeader::prepare_dead_letters(Log& log) {
+void SharePartitionLeader::prepare_dead_letters(Replica& replica) {
   constexpr Duration kWaitForOthers = Duration::from_ms(20);
   if (now() < next_dead_letters_) return poll_at(next_dead_letters_);
   reasons_.prune(*state_);
@@ -384,7 +394,7 @@ void SharePartitionLeader::prepare_dead_letters(Log& log) {
   if (due.empty()) return (void)state_->set_dead_letter_problem("");
   if (context_.dead_letter_write_count >= limits::kDeadLetterWritesMax) return poll_at(now() + kWaitForOthers);
   auto job = DeadLetterJob::prepare(
-      context_, {key_.group, key_.topic, settings_, log, dead_letter_reader_, *state_, reasons_}, due);
+      context_, {key_.group, key_.topic, settings_, replica, dead_letter_reader_, *state_, reasons_}, due);
   if (!job.ok()) return report_dead_letter_problem(job.error());
   if (*job == nullptr) return;
   const DeadLetterJob::Input& input = job.value()->input();

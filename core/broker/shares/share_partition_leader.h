@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/broker/partitions/remote_access.h"
 #include "core/broker/shares/dead_letters.h"
 #include "core/broker/shares/record_acquirer.h"
 #include "core/broker/shares/share_context.h"
@@ -109,7 +110,7 @@ class SharePartitionLeader {
   bool wake_oldest_fetch();
   void end_save_waits();
   void save(const Log& log);
-  void prepare_dead_letters(Log& log);
+  void prepare_dead_letters(Replica& replica);
   void send_dead_letters(const DeadLetterJob& letters);
   void report_dead_letter_problem(const std::string& problem);
   void report_dropped(const Replica& replica);
@@ -125,6 +126,8 @@ class SharePartitionLeader {
 
   // The state is loading until the coordinator has responded, and while the log is searched for the start offset.
   bool is_loading_ = false;
+  // The search for the start offset begins with the part of the log that is in the bucket.
+  std::optional<RemoteSearch> remote_search_;
   // If the dropped state had work left, it must be reloaded even without a fetch.
   bool must_reload_ = false;
   Instant next_load_;

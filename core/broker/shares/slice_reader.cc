@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/broker/partitions/remote_access.h"
 #include "core/foundation/model/limits/units.h"
+#include "core/replication/replica/replica.h"
 
 namespace ottla {
 namespace {
@@ -20,7 +22,16 @@ Offset base_of_next_batches(const Log& log, Offset offset) {
 
 }  // namespace
 
-Result<LogRead, ReadStop> SliceReader::read(Log& log, Offset offset, int64_t size_max) {
+Result<SliceReader::Slice, ReadStop> SliceReader::read(Replica& replica, Offset offset, int64_t size_max) {
+  Log& log = replica.log();
+  if (offset < replica.local_start() && offset >= replica.log_start()) {
+    using Outcome = remote::RemoteRead::Outcome;
+    request_ = {.offset = offset, .end = log.log_end(), .size_max = size_max};
+    remote::RemoteRead found = remote_.read(remote_source(replica), request_);
+    if (found.outcome == Outcome::pending) return Failure(ReadStop::cold);
+    if (found.read.records.size == 0) return Failure(ReadStop::failed);
+    return Slice{std::move(found.read), std::move(found.block)};
+  }
   if (cold_offset_ == offset && cold_reads_.pending(log.number(), offset)) return Failure(ReadStop::cold);
   request_ = {.offset = offset,
               .end = log.log_end(),
@@ -34,7 +45,7 @@ Result<LogRead, ReadStop> SliceReader::read(Log& log, Offset offset, int64_t siz
     found->first_base = base_of_next_batches(log, offset);
     if (found->first_base <= offset) return Failure(ReadStop::failed);
   }
-  return std::move(*found);
+  return Slice{std::move(*found)};
 }
 
 // If a cold read has just ended and the bytes are still not there, the disk cannot read them.

@@ -6,18 +6,26 @@
 
 #include "core/broker/partitions/cold_reads.h"
 #include "core/storage/log/log.h"
+#include "core/storage/remote/reader.h"
 
 namespace ottla {
+
+class Replica;
 
 enum class ReadStop : uint8_t { cold, failed };
 
 class SliceReader {
  public:
-  explicit SliceReader(ColdReads& cold_reads) : cold_reads_(cold_reads) {}
+  struct Slice : LogRead {
+    // If the slice comes from the bucket, this block has its aborted transactions.
+    std::shared_ptr<const remote::Block> block{};
+  };
+
+  SliceReader(ColdReads& cold_reads, remote::Reader& remote) : cold_reads_(cold_reads), remote_(remote) {}
 
   // Returns at least one batch, which may lie above the high watermark, or no batch and a `first_base` above `offset`.
   // Either way the log has no record from `offset` up to `first_base`. The offset must be in the log.
-  Result<LogRead, ReadStop> read(Log& log, Offset offset, int64_t size_max);
+  Result<Slice, ReadStop> read(Replica& replica, Offset offset, int64_t size_max);
 
   // --- For the slice of the latest read()
   [[nodiscard]] bool may_block() const { return request_.may_block; }
@@ -29,6 +37,7 @@ class SliceReader {
   ReadStop start_cold_read(Log& log);
 
   ColdReads& cold_reads_;
+  remote::Reader& remote_;
   ReadRequest request_;
   std::optional<Offset> cold_offset_;
 };

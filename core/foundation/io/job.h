@@ -71,6 +71,8 @@ class Job {
   // True if the job makes records durable that producers wait for.
   [[nodiscard]] virtual bool syncs_records() const { return priority_ == JobPriority::sync; }
 
+  // True if the job waits for a Bucket. The host runs it on other threads, so that no disk waits for the network.
+  [[nodiscard]] virtual bool uses_bucket() const { return false; }
   // The host reads the priority once, when the job starts.
   [[nodiscard]] JobPriority priority() const { return priority_; }
   void set_priority(JobPriority priority) { priority_ = priority; }

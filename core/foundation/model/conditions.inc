@@ -31,6 +31,27 @@ OTTLA_CONDITION(replica_damaged, check_replicas, critical, partition,
 OTTLA_CONDITION(logs_offline, check_replicas, critical, partition,
                 "The log of partition {subject} is offline on {node}: {detail}.",
                 "Check the device and the kernel log, and then restart the node.")
+OTTLA_CONDITION(remote_log_halted, check_tiering, critical, partition,
+                "Tiered storage of partition {subject} is halted on {node}: {detail}.",
+                "The partition serves clients, but uploads and deletes nothing. If ottla.remote.url is wrong, correct it. "
+                "If this cluster should own the folder, stop any other cluster that writes there, and run `ottla tier "
+                "take-over`.")
+OTTLA_CONDITION(remote_objects_missing, check_tiering, critical, partition,
+                "The bucket lacks records of partition {subject}, as {node} has found: {detail}.",
+                "Consumers of these offsets get errors. Remove any lifecycle rule from the bucket, and restore the objects "
+                "from its old versions. If they are lost, `ottla topic truncate` moves the log start past them.")
+OTTLA_CONDITION(remote_uploads_failing, check_tiering, warning, partition,
+                "{Node} cannot update the bucket for partition {subject}: {detail}.",
+                "Records stay on the local disks until they are uploaded, so watch the free space. Check the store, "
+                "ottla.remote.url and the node's credentials. Uploads resume automatically.")
+OTTLA_CONDITION(remote_uploads_behind, check_tiering, warning, partition,
+                "The uploads of partition {subject} are behind on {node}: {detail}.",
+                "Watch the free space. Check the bandwidth to the store, remote.log.manager.copy.max.bytes.per.second and "
+                "remote.log.manager.copier.thread.pool.size.")
+OTTLA_CONDITION(remote_reads_failing, check_tiering, warning, partition,
+                "{Node} cannot read partition {subject} from the bucket: {detail}.",
+                "Consumers of old records retry, and skip nothing. Check the store, ottla.remote.url and the node's "
+                "credentials.")
 OTTLA_CONDITION(replica_ahead, check_replicas, warning, partition,
                 "Partition {subject} has records that its leader lacks on {node}: {detail}.",
                 "The replica keeps them. It takes over from the leader, or copies them to a folder before it follows.")

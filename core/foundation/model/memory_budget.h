@@ -43,6 +43,7 @@ enum class MemoryPart : uint8_t {
   compaction_keys,
   metadata_cache,
   network_buffers,  // the buffers of the connections on network threads
+  remote_storage,   // the objects that are being uploaded, and the cache of what was read from the bucket
 };
 
 namespace memory_table {
@@ -71,6 +72,7 @@ inline constexpr Fraction kParts[] = {
     {MemoryPart::compaction_keys, std::nullopt, 1, 8},
     {MemoryPart::metadata_cache, std::nullopt, 1, 8},
     {MemoryPart::network_buffers, std::nullopt, 1, 8},
+    {MemoryPart::remote_storage, std::nullopt, 1, 8},
 };
 
 constexpr size_t sixteenths_of_parts(std::optional<MemoryShare> share) {

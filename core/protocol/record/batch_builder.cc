@@ -200,4 +200,14 @@ void append_emptied_batch(const BatchView& original, BytesBuffer& out) {
   seal(to, kHeaderSize);
 }
 
+Bytes make_empty_batch(Offset end, LeaderEpoch epoch) {
+  BytesBuffer full;
+  BatchBuilder builder;
+  builder.start({.base_offset = end - 1, .leader_epoch = epoch}, full);
+  builder.append({.timestamp = Timestamp::none()});
+  BytesBuffer emptied;
+  append_emptied_batch(BatchView::only(builder.finish()).value(), emptied);
+  return emptied.freeze();
+}
+
 }  // namespace ottla

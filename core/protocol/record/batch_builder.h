@@ -95,4 +95,7 @@ class BatchBuilder {
 // producer's sequence must be remembered. `original` must not lie in `out`.
 void append_emptied_batch(const BatchView& original, BytesBuffer& out);
 
+// Returns a batch without records that ends at `end`. It takes a log, or a consumer, past offsets that have no batches.
+Bytes make_empty_batch(Offset end, LeaderEpoch epoch = kNoLeaderEpoch);
+
 }  // namespace ottla

@@ -5,12 +5,15 @@
 #include "core/access/dead_letter_owner.h"
 #include "core/foundation/base/parse_integer.h"
 #include "core/foundation/model/handles/shares.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/handles/topics.h"
 #include "core/foundation/model/limits/audit.h"
 #include "core/foundation/model/limits/mirrors.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/topic_name.h"
+#include "core/metadata/features.h"
 #include "core/metadata/mirror_topics.h"
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/wire/records/metadata_settings.h"
 #include "core/replication/controller/partition_change.h"
 
@@ -154,6 +157,64 @@ ApiError check_audit_topic(const Operation& operation, const ConfigResource& res
                 ", and retention.bytes of at least " + std::to_string(limits::kAuditRetentionSizeMin) + "."};
   }
   return {};
+}
+
+// `local` may not exceed `total`, and must equal it while nothing is copied.
+ApiError check_local_retention(const SettingValues& values, const ConfigChanges& changes,
+                               const settings::IntegerSetting& local, const settings::IntegerSetting& total) {
+  constexpr int64_t kLikeTotal = -2;
+  // A changed default of the cluster does not prevent changes of other settings.
+  const std::string_view names[] = {local.name, total.name, settings::kRemoteStorageEnable.name,
+                                    settings::kRemoteCopyDisable.name};
+  if (std::ranges::none_of(names, [&](std::string_view name) { return changes.contains(name); })) return {};
+  const int64_t own = values.get(local);
+  const int64_t all = values.get(total);
+  if (own == kLikeTotal || own == all) return {};
+  const std::string both = std::string(local.name) + " (" + std::to_string(own) + ") and " + std::string(total.name) +
+                           " (" + std::to_string(all) + ")";
+  if (values.get(settings::kRemoteCopyDisable)) {
+    return {ErrorCode::invalid_config,
+            "With remote.log.copy.disable=true, " + both +
+                " must be equal, because new records stay on the local disks. Set the first to -2."};
+  }
+  if (all == -1 || (own != -1 && own < all)) return {};
+  return {ErrorCode::invalid_config,
+          "Of " + both + ", the first must not be more than the second, which limits both tiers."};
+}
+
+// The messages begin as Kafka's do, because tests of applications look for them.
+ApiError check_tiering(const Operation& operation, const ConfigResource& resource, const ConfigChanges& changes,
+                       const SettingValues& values) {
+  if (resource.type != ConfigResource::Type::topic) return {};
+  const auto refuse = [](std::string message) { return ApiError{ErrorCode::invalid_config, std::move(message)}; };
+  const TopicImage* topic = operation.image.find_topic(resource.name);
+  const bool was_tiered = topic != nullptr && operation.image.is_tiered(*topic);
+  if (!values.get(settings::kRemoteStorageEnable)) {
+    if (was_tiered && is_attached(operation.image, *topic))
+      return refuse("An attached topic has no records outside the bucket. Delete the topic instead.");
+    if (!was_tiered || values.get(settings::kRemoteDeleteOnDisable)) return {};
+    return refuse(
+        "It is invalid to disable remote storage without deleting remote data. To keep the data and stop uploading, "
+        "set "
+        "remote.log.copy.disable=true. To delete it, also set remote.log.delete.on.disable=true.");
+  }
+  if (!was_tiered && operation.node.get(settings::kRemoteUrl).empty()) {
+    return refuse(
+        "Tiered Storage functionality is disabled in the broker. Start all nodes, also controllers, with "
+        "ottla.remote.url set to a bucket.");
+  }
+  if (operation.image.feature(kOttlaVersion) < ottla_version::kTieredStorage)
+    return refuse("Topics can have remote.storage.enable=true after `ottla upgrade finalize`.");
+  if (is_internal_topic(resource.name)) return refuse("An internal topic cannot have remote.storage.enable=true.");
+  SettingList policy = values.get(settings::kCleanupPolicy);
+  while (const auto word = policy.next()) {
+    if (*word != "compact" || (was_tiered && !changes.contains(settings::kCleanupPolicy.name))) continue;
+    return refuse(
+        "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.");
+  }
+  if (ApiError error = check_local_retention(values, changes, settings::kLocalRetentionMs, settings::kRetentionMs))
+    return error;
+  return check_local_retention(values, changes, settings::kLocalRetentionBytes, settings::kRetentionBytes);
 }
 
 // Updates the partitions whose durability policy changes.
@@ -308,6 +369,7 @@ ApiError check_changes(const Operation& operation, const ConfigResource& resourc
       return {refusal_code(resource, name, *value), refusal_message(scope, name, *value, set.error().text)};
   }
   if (ApiError error = check_audit_topic(operation, resource, changes, values)) return error;
+  if (ApiError error = check_tiering(operation, resource, changes, values)) return error;
   return check_consistency(resource, values, changes);
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/foundation/model/limits/quorum.h"
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/wire/codec.h"
 #include "core/replication/controller/config_changes.h"
 #include "core/replication/controller/operations/operations.h"
@@ -48,7 +49,7 @@ void run_deletion(Operation& operation, const ForwardedRequest& forwarded, Contr
 }
 
 // These need ALTER on the cluster. The others authorize their clients themselves.
-constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64, 94};
+constexpr int16_t kClusterAlterApiKeys[] = {30, 31, 43, 45, 51, 57, 64, 94, 1007, 1008};
 
 void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, ControllerResponse& response) {
   const bool changes_cluster =
@@ -57,6 +58,8 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
     return refuse(response, ErrorCode::cluster_authorization_failed,
                   "Cluster authorization failed. This needs permission to ALTER the cluster.");
   }
+  if (forwarded.api_key == kRemoteLogChangeKey && forwarded.is_internal)
+    return operations::change_remote_log(operation, forwarded.body, response);
   switch (forwarded.api_key) {
     case 19: return run(operation, operations::create_topics, forwarded, response);
     case 20: return run_deletion(operation, forwarded, response);
@@ -72,6 +75,8 @@ void run_forwarded(Operation& operation, const ForwardedRequest& forwarded, Cont
     case 57: return run(operation, operations::update_features, forwarded, response);
     case 64: return run(operation, operations::unregister_broker, forwarded, response);
     case 94: return run(operation, operations::unregister_controller, forwarded, response);
+    case 1007: return run(operation, operations::attach_remote_topic, forwarded, response);
+    case 1008: return run(operation, operations::take_over_remote_topic, forwarded, response);
     default: return refuse(response, ErrorCode::unsupported_version, "The controller does not handle this request.");
   }
 }

@@ -43,6 +43,10 @@ void ImageApplier::apply(const ImagePtr& image, const MetadataDelta& delta) {
       changed.listed.assign(change.partitions.begin(), change.partitions.end());
     to_apply_.push_back(std::move(changed));
   }
+  for (const RemoteLogPtr& log : delta.remote_logs()) {
+    if (table_.find({log->topic, log->index}) != nullptr)
+      to_apply_.push_back({.topic = log->topic, .listed = {log->index}, .count = 1});
+  }
   continue_applying();
 }
 
@@ -123,7 +127,8 @@ Replica* ImageApplier::find_current(const TopicIdPartition& partition) {
     return nullptr;
   const bool is_current = image->partition_epoch == replica->partition_epoch() &&
                           image->leader_epoch == replica->leader_epoch() &&
-                          settings_of(*topic)->log.get() == &replica->log().settings();
+                          settings_of(*topic)->log.get() == &replica->log().settings() &&
+                          image_->remote_log(partition.topic, partition.index) == replica->remote();
   if (!is_current) apply_to(*replica, *topic, *image);
   return replica;
 }
@@ -194,14 +199,14 @@ void ImageApplier::apply_partition(const TopicIdPartition& partition, Creation c
   } else if (image.replicas().size() == 1) {
     create_log(*topic, partition.index);
   }
-  if (image.replicas().size() > 1) start_replication(partition);
+  if (image.replicas().size() > 1 || settings_of(*topic)->log->tiering.has_value()) start_replication(partition);
 }
 
 // A sound controller never lowers a leader epoch, but a PartitionRecord can state any.
 void ImageApplier::apply_to(Replica& replica, const TopicImage& topic, const PartitionImage& image) {
   if (image.leader_epoch >= replica.leader_epoch()) {
     const bool was_in_isr = replica.is_in_isr();
-    replica.apply_image(image, *settings_of(topic));
+    replica.apply_image(image, *settings_of(topic), image_->remote_log(topic.id, replica.partition().partition));
     return repair_.on_image_applied(replica, image, was_in_isr);
   }
   sink_.error("ignored a partition change with an older leader epoch", {{"partition", replica.partition().text()},

@@ -4,8 +4,8 @@
 // A turn does a bounded share of that work (turn_budget.h). So a replica may lag behind the image for a few turns, as
 // if its broker had not received the change yet. It catches up at once when it is looked up here.
 //
-// A partition with replicas on other brokers always has a Replica, because a follower cannot wait for a request. Any
-// other partition gets one when it is first used. Until then it costs only its part of the image and a dormant log.
+// A partition with replicas on other brokers always has a Replica, because a follower cannot wait for a request. So
+// has a tiered one, whose history must expire although nobody uses it. Any other partition gets one when it is first used. Until then it costs only its part of the image and a dormant log.
 #pragma once
 
 #include <deque>

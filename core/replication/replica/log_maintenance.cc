@@ -31,18 +31,19 @@ bool can_skip(const Log& log, Timestamp wall) {
 LogResult<> delete_old_segments(Replica& replica, Timestamp wall, Instant now, Marks& marks) {
   if (!replica.ready()) return {};
   Log& log = replica.log();
+  // No batch comes that would close the active segment.
+  if (replica.disk_state() != DiskState::usable && log.log_start() == log.log_end() &&
+      (!replica.is_leader() || replica.is_tiered()))
+    OTTLA_TRY_DONE(log.appender.roll());
   // A follower's log starts where its leader's does. Otherwise the leader would send consumers here for records that
   // are gone, and they would be sent back and forth.
   if (!replica.is_leader()) {
-    // No batch comes that would close the active segment.
-    if (replica.disk_state() != DiskState::usable && log.log_start() == log.log_end())
-      OTTLA_TRY_DONE(log.appender.roll());
     log.segments.release_below_log_start(now);
     return {};
   }
   const Offset start_before = log.log_start();
   const Offset high_watermark = replica.high_watermark();
-  OTTLA_TRY(const size_t gone, apply_retention(log, high_watermark, wall, now, marks));
+  OTTLA_TRY(const size_t gone, apply_retention(log, replica.local_start_max(), wall, now, marks));
   // Retention deletes only committed records.
   OTTLA_ASSERT(log.log_start() <= std::max(start_before, high_watermark), log.log_start(), high_watermark);
   if (gone > 0 || log.log_start() > start_before) replica.mark_changed();
@@ -301,7 +302,8 @@ void LogMaintenance::unload_idle_logs(Instant now, Timestamp wall) {
 bool LogMaintenance::is_idle(const Log& log, Instant now, Timestamp wall) {
   if (log.state() != LogState::ready) return false;
   const Replica* replica = table_.find(log.number());
-  if ((replica != nullptr && replica->has_other_replicas()) || applier_.image().find_topic(log.topic_id()) == nullptr)
+  if ((replica != nullptr && (replica->has_other_replicas() || replica->is_tiered())) ||
+      applier_.image().find_topic(log.topic_id()) == nullptr)
     return false;
   if (replica == nullptr) return true;
   if (replica->has_state_machine() || applier_.leaderless().contains({replica->topic_id(), log.partition().partition}))

@@ -179,6 +179,7 @@ ReplicationResponse::Partition PartitionLeader::open(BrokerId follower, int64_t 
     // Even a high watermark of 0 tells the follower that it lacks no records.
     if (log.log_end() == Offset(0)) state->sent_high_watermark = Offset(-1);
     state->removed_tombstones_end = log.compaction.removed_tombstones_end();
+    has_new_copy_ |= is_empty && !state->is_copy && !may_lead(*state);
     state->is_copy |= is_empty;
     state->gap_end = Offset(0);
   }
@@ -354,6 +355,14 @@ Offset PartitionLeader::unsent_start() const {
   Offset least(INT64_MAX);
   for (const Follower& follower : followers_) {
     if (follower.stream != StreamNumber()) least = std::min(least, follower.sent_end);
+  }
+  return least;
+}
+
+Offset PartitionLeader::uncopied_start() const {
+  Offset least(INT64_MAX);
+  for (const Follower& follower : followers_) {
+    if (follower.is_copy && !may_lead(follower)) least = std::min(least, follower.sent_end);
   }
   return least;
 }

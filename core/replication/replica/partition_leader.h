@@ -181,6 +181,10 @@ class PartitionLeader {
   // Keeps the batches that one write has appended in memory, until they are sent to the ISR.
   void on_appended(std::span<const LeaderAppend> appends, std::span<const AppendedBatch> appended);
   void job_ended(JobId id) { reader_.job_ended(id); }
+  // Returns whether a follower outside the ISR has begun to copy into an empty log since the last call.
+  bool take_new_copy() { return std::exchange(has_new_copy_, false); }
+  // The lowest offset that has yet to be sent to a follower that began with an empty log and is outside the ISR.
+  [[nodiscard]] Offset uncopied_start() const;
   // The lowest offset that has yet to be sent to a follower.
   [[nodiscard]] Offset unsent_start() const;
 
@@ -305,6 +309,7 @@ class PartitionLeader {
   // No AlterPartition request is sent before this time.
   Instant send_at_;
   bool update_deferred_ = false;
+  bool has_new_copy_ = false;
 };
 
 }  // namespace ottla

@@ -8,6 +8,7 @@
 #include "core/protocol/record/batch_view.h"
 #include "core/replication/replica/data_directories.h"
 #include "core/replication/replica/replica_log.h"
+#include "core/storage/remote/rules.h"
 
 namespace ottla {
 
@@ -129,16 +130,44 @@ Offset Replica::readable_end(Isolation isolation) const {
   OTTLA_UNREACHABLE("an isolation without an end");
 }
 
-LogResult<> Replica::delete_records(Offset offset) {
+LogResult<Offset> Replica::delete_records(Offset offset) {
   if (!is_leader() || !ready()) return Failure(LogError::not_ready);
   if ((offset == Offset(-1) || offset > high_watermark_) && !is_high_watermark_current())
     return Failure(LogError::not_ready);
   if (offset == Offset(-1)) offset = high_watermark_;
   if (offset < Offset(0) || offset > high_watermark_) return Failure(LogError::offset_out_of_range);
-  if (offset <= log_.log_start()) return {};
-  OTTLA_TRY_DONE(log_.segments.raise_log_start(offset));
+  if (offset <= log_start()) return log_start();
+  if (is_tiered()) {
+    wanted_log_start_ = std::max(wanted_log_start_, offset);
+  } else {
+    OTTLA_TRY_DONE(log_.segments.raise_log_start(offset));
+  }
   mark_changed();
-  return {};
+  return offset;
+}
+
+Offset Replica::local_start_max() const {
+  if (!is_tiered()) return high_watermark_;
+  return std::min(remote::local_start_max(remote_.get(), local_start()), high_watermark_);
+}
+
+// Raising the local start fails only during a shutdown.
+void Replica::drop_uploaded_records() {
+  OTTLA_ASSERT(is_tiered() && is_leader() && ready());
+  (void)log_.segments.raise_log_start(local_start_max()).ok();
+}
+
+// An earlier leader may have committed a deletion, and have stopped before it reached this log.
+void Replica::follow_remote_start() {
+  if (remote_ == nullptr || !is_leader() || !ready()) return;
+  (void)log_.segments.raise_log_start(std::min(remote_->start, high_watermark_)).ok();
+}
+
+remote::LogVerdict Replica::bucket_verdict() const {
+  if (remote_ == nullptr || !is_leader() || epoch_begun_ || log_.state() != LogState::ready || awaits_successor())
+    return remote::LogVerdict::keep;
+  const LeaderEpoch epoch = log_.epochs().at(std::min(log_end(), remote_->end()) - 1);
+  return remote::judge_leader_log(*remote_, {local_start(), log_end(), epoch});
 }
 
 ReplicatedLog& Replica::replicated() {
@@ -150,10 +179,12 @@ void Replica::notify_state_machine() {
   if (replicated_ != nullptr) replicated_->notify_observer();
 }
 
-void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings) {
+void Replica::apply_image(const PartitionImage& image, const TopicSettings& settings, RemoteLogPtr remote) {
   OTTLA_ASSERT(image.leader_epoch >= leader_epoch_, image.leader_epoch, leader_epoch_);
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
   if (is_new_epoch) epoch_begun_ = false;
+  if (is_new_epoch || !settings.log->tiering.has_value()) wanted_log_start_ = Offset(0);
+  remote_ = std::move(remote);
   is_leader_uncertain_ = context_.is_leader_uncertain(image);
   last_unclean_epoch_ = image.last_unclean_epoch;
   leader_ = image.leader;
@@ -169,6 +200,7 @@ void Replica::apply_image(const PartitionImage& image, const TopicSettings& sett
   mark_changed();
   advance_high_watermark();
   begin_epoch();
+  follow_remote_start();
 }
 
 void Replica::on_log_notice(std::optional<JobId> job) {
@@ -178,6 +210,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
   if (as_follower_ != nullptr) as_follower_->on_log_notice(context_.now);
   begin_epoch();
   advance_high_watermark();
+  follow_remote_start();
   // The leader may have deleted what this broker had, or lack records that were acknowledged.
   if (as_follower_ != nullptr && ready()) {
     high_watermark_ = std::clamp(high_watermark_, log_.log_start(), log_.log_end());
@@ -189,6 +222,7 @@ void Replica::on_log_notice(std::optional<JobId> job) {
 void Replica::begin_epoch() {
   const bool leader_has_begun = as_leader_ == nullptr || as_leader_->has_begun();
   if ((epoch_begun_ && leader_has_begun) || log_.state() != LogState::ready || awaits_successor()) return;
+  if (bucket_verdict() != remote::LogVerdict::keep) return context_.diverged.push_back(number());
   // What readers have seen before a restart they see after it, even if the ISR is too small now.
   high_watermark_ = std::clamp(std::max(high_watermark_, log_.last_high_watermark()), log_.log_start(), log_.log_end());
   if (is_leader() && !epoch_begun_) {
@@ -200,6 +234,9 @@ void Replica::begin_epoch() {
       return;
     }
     epoch_start_ = log_.log_end();
+    // Everything in the bucket was committed, and consumers may have read it there.
+    if (remote_ != nullptr && remote_->upload_offset() > high_watermark_)
+      raise_high_watermark(remote_->upload_offset());
     log_.durability.set_complete();  // it is the only replica
   }
   if (as_leader_ != nullptr)

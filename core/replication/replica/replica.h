@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "core/foundation/model/errors.h"
+#include "core/foundation/model/remote_log.h"
 #include "core/replication/replica/leader_tail.h"
 #include "core/replication/replica/node_health.h"
 #include "core/replication/replica/partition_follower.h"
@@ -36,6 +37,9 @@
 namespace ottla {
 
 class ReplicaLog;
+namespace remote {
+enum class LogVerdict : uint8_t;
+}
 
 enum class ReplicaState : uint8_t { loading, leading, following, failed };
 std::string_view text(ReplicaState state);
@@ -75,7 +79,8 @@ struct ReplicaContext {
   std::vector<LogNumber> changed;
   // The requests that are waiting to be sent to the controller.
   std::vector<AlterIsrRequest> alter_isr_requests;
-  // The followers whose truncation is blocked. ReplicaRepair handles them.
+  // The followers whose truncation is blocked, and the leaders whose logs contradict the bucket. ReplicaRepair handles
+  // them.
   std::vector<LogNumber> diverged;
   // The calls of Replica::on_timer() that are scheduled, the earliest first.
   using Timer = std::pair<Instant, LogNumber>;
@@ -126,7 +131,10 @@ class Replica {
   // Whether the ISR has min.insync.replicas members, or all replicas of the partition if those are fewer.
   [[nodiscard]] bool has_min_isr() const;
 
-  [[nodiscard]] Offset log_start() const { return log_.log_start(); }
+  // Clients can read from the log start on. In a tiered partition the replica's own log begins at the local start, and
+  // only the leader serves the offsets between the two, from the bucket. In any other partition the two are equal.
+  [[nodiscard]] Offset log_start() const { return remote_ != nullptr ? remote_->start : local_start(); }
+  [[nodiscard]] Offset local_start() const { return log_.log_start(); }
   [[nodiscard]] Offset log_end() const { return log_.log_end(); }
   [[nodiscard]] Offset durable_end() const { return log_.durable_end(); }
   // The high watermark never goes back, unless acknowledged records are lost to more faults than the topic's durability
@@ -155,9 +163,24 @@ class Replica {
   [[nodiscard]] const Log& log() const { return log_; }
 
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
-  // with not_ready while the high watermark is not known. An offset below the log start changes nothing. The new start
-  // is durable when LogDurability::durable_log_start() has reached it.
-  LogResult<> delete_records(Offset offset);
+  // with not_ready while the high watermark is not known. An offset below the log start changes nothing. Returns the
+  // new log start, which counts once durable_log_start() has reached it. A tiered partition's log start rises only when
+  // the controller has committed it.
+  LogResult<Offset> delete_records(Offset offset);
+  [[nodiscard]] Offset wanted_log_start() const { return std::max(log_start(), wanted_log_start_); }
+  [[nodiscard]] Offset durable_log_start() const {
+    return remote_ != nullptr ? remote_->start : log_.durability.durable_log_start();
+  }
+
+  [[nodiscard]] bool is_tiered() const { return log_.settings().tiering.has_value(); }
+  // The pointer is null unless the partition is tiered, and a leader has committed its first record.
+  [[nodiscard]] const RemoteLogPtr& remote() const { return remote_; }
+  // An attached partition takes no appends and no deletions.
+  [[nodiscard]] bool is_read_only() const { return remote_ != nullptr && remote_->is_read_only(); }
+  // Returns the offset up to which this leader may delete records from its disk.
+  [[nodiscard]] Offset local_start_max() const;
+  // Raises the local start of a tiered leader as far as it may. The followers do the same.
+  void drop_uploaded_records();
 
   // Returns the log interface for a state machine on an internal topic. It lives as long as the replica. Its observer
   // is called from ReplicaManager::take_change_events().
@@ -178,12 +201,14 @@ class Replica {
   // Whether the replica was elected with a log that may lack committed records, which another replica may have. It
   // serves nothing then, because its followers would truncate those records. ReplicaRepair ends this state.
   [[nodiscard]] bool awaits_successor() const;
+  // Says what has to become of the log of a new leader before its epoch begins. ReplicaRepair does that.
+  [[nodiscard]] remote::LogVerdict bucket_verdict() const;
   [[nodiscard]] DiskState disk_state() const;
   // Whether this follower takes no batches because its disk is full. It keeps taking them while the ISR needs it.
   [[nodiscard]] bool waits_for_space() const;
 
   // The image's leader epoch must not be below leader_epoch().
-  void apply_image(const PartitionImage& image, const TopicSettings& settings);
+  void apply_image(const PartitionImage& image, const TopicSettings& settings, RemoteLogPtr remote);
   // Call this when the log has changed. `job` is set if the end of a job caused the change.
   void on_log_notice(std::optional<JobId> job);
   // Requests an ISR change if one is due, and schedules the next timer.
@@ -211,6 +236,7 @@ class Replica {
   void advance_high_watermark();
   void raise_high_watermark(Offset offset);
   void follow_log_start(Offset leader_start);
+  void follow_remote_start();
 
   ReplicaContext& context_;
   Log& log_;
@@ -239,6 +265,9 @@ class Replica {
   // The time of the replica's earliest entry in context_.timers.
   Instant timer_ = Instant::never();
   std::unique_ptr<ReplicaLog> replicated_;
+  RemoteLogPtr remote_;
+  // The leader of a tiered partition has been asked in this epoch to raise the log start to this offset.
+  Offset wanted_log_start_{0};
 };
 
 }  // namespace ottla

@@ -65,7 +65,10 @@ std::optional<LeaderEpoch> ReplicaLog::leading() const {
   return replica_.leader_epoch();
 }
 
-LogResult<> ReplicaLog::drop_prefix(Offset end) { return replica_.delete_records(end); }
+LogResult<> ReplicaLog::drop_prefix(Offset end) {
+  OTTLA_TRY_DONE(replica_.delete_records(end));
+  return {};
+}
 
 void ReplicaLog::observe(Observer* observer) {
   observer_ = observer;

@@ -256,7 +256,7 @@ std::vector<ReplicaLogInfo> ReplicaManager::log_infos() {
                      .index = at->index,
                      .leader_epoch = replica->leader_epoch(),
                      // An epoch may have begun without a batch. If all batches are deleted, it is all that is known.
-                     .last_epoch = end > replica->log_start() ? epochs.at(end - 1) : epochs.latest(),
+                     .last_epoch = end > replica->local_start() ? epochs.at(end - 1) : epochs.latest(),
                      .log_end = end});
   }
   return infos;
@@ -280,7 +280,7 @@ ReplicationStats ReplicaManager::replication_stats() const {
         follower.streamless_lag_time = std::max(follower.streamless_lag_time, lag.time);
       if (lag.in_sync || lag.records == 0) return;
       const double share =
-          static_cast<double>(lag.records) / static_cast<double>(replica->log_end() - replica->log_start());
+          static_cast<double>(lag.records) / static_cast<double>(replica->log_end() - replica->local_start());
       follower.catch_up_size += static_cast<int64_t>(share * static_cast<double>(replica->log().size()));
     });
   }
@@ -334,6 +334,17 @@ void ReplicaManager::update_disk_states(const MetadataImage& image) {
   for (const std::unique_ptr<Replica>& replica : table_.all()) {
     if (replica->is_leader() && !replica->ready()) replica->mark_changed();
   }
+}
+
+bool ReplicaManager::has_full_replica(const Replica& replica) const {
+  if (!has_full_disks_) return false;
+  const PartitionImage* partition = applier_.image().find_partition(replica.topic_id(), replica.partition().partition);
+  const auto is_full = [&](BrokerId id) {
+    const BrokerImage* broker = applier_.image().find_broker(id);
+    return broker != nullptr && std::ranges::binary_search(broker->full, partition->directory_of(id).value_or(Uuid()));
+  };
+  return replica.disk_state() != DiskState::usable ||
+         (partition != nullptr && std::ranges::any_of(partition->replicas(), is_full));
 }
 
 // The controller has removed full replicas from the ISR, where enough others have space.

@@ -102,6 +102,8 @@ class ReplicaManager {
   [[nodiscard]] std::string full_disk_of(const Replica& replica) const {
     return has_full_disks_ ? find_full_disk(replica) : std::string();
   }
+  // Whether the disk of this replica, or of another replica of its partition, is full.
+  [[nodiscard]] bool has_full_replica(const Replica& replica) const;
   // Calls LogMaintenance::catch_up() for the partition, if it is on this broker. This loads a dormant log.
   std::string_view catch_up(const TopicImage& topic, PartitionIndex partition);
 

@@ -8,6 +8,7 @@
 #include "core/foundation/model/node_event.h"
 #include "core/metadata/features.h"
 #include "core/replication/replica/durability_policy.h"
+#include "core/storage/remote/rules.h"
 
 namespace ottla {
 namespace {
@@ -170,7 +171,9 @@ void ReplicaRepair::tick(const MetadataImage& image) {
     const BlockedTruncation* blocked = blocked_truncation_of(replica);
     const bool is_blocked = blocked != nullptr && blocked->verdict != TruncationVerdict::truncate;
     if (is_blocked && replica->ready()) handle_divergence(*replica, at->second, image);
-    at = is_blocked ? std::next(at) : diverged_.erase(at);
+    const bool contradicts_bucket = replica != nullptr && replica->bucket_verdict() != remote::LogVerdict::keep;
+    if (contradicts_bucket) follow_bucket(*replica, at->second);
+    at = is_blocked || contradicts_bucket ? std::next(at) : diverged_.erase(at);
   }
   size_t discard_count = 0;
   for (auto at = failed_.begin(); at != failed_.end() && discard_count < kDiscardsPerTurnMax;) {
@@ -296,8 +299,23 @@ void ReplicaRepair::handle_divergence(Replica& replica, Diverged& diverged, cons
   const BlockedTruncation& blocked = *blocked_truncation_of(&replica);
   if (blocked.verdict == TruncationVerdict::refuse && can_report)
     return refuse_truncation(replica, diverged, *partition);
+  copy_tail(replica, diverged, blocked.offset);
+}
+
+// Without the index it is not known where the two histories part, so the whole log is copied.
+void ReplicaRepair::follow_bucket(Replica& replica, Diverged& diverged) {
+  if (diverged.epoch != replica.leader_epoch()) diverged = {.epoch = replica.leader_epoch(), .since = context_.now};
+  if (replica.bucket_verdict() == remote::LogVerdict::restart) return restart_at_upload_offset(replica);
+  copy_tail(replica, diverged, replica.local_start());
+}
+
+void ReplicaRepair::restart_at_upload_offset(Replica& replica) {
+  // This fails only during a shutdown.
+  (void)replica.log().loader.restart_at(replica.remote()->upload_offset()).ok();
+}
+
+void ReplicaRepair::copy_tail(Replica& replica, Diverged& diverged, Offset start) {
   LogDirectory& logs = logs_.directory(replica.number());
-  const Offset start = blocked.offset;
   if (copying_.has_value() || context_.now < diverged.next_try || logs.stopping() || start >= replica.log_end()) return;
   diverged.next_try = context_.now + kSalvageRetryDelay;
   auto job = std::make_unique<TailCopy>(logs.disk, replica.log(), start,
@@ -338,8 +356,9 @@ void ReplicaRepair::on_tail_copied(const TailCopy& job) {
   note_loss(directory_of(done.log), job.report_file());
   diverged_.erase(done.log);
   Replica* replica = table_.find(done.log);
-  if (replica != nullptr && replica->leader_epoch() == done.epoch && replica->as_follower() != nullptr)
-    replica->as_follower()->allow_truncation(done.start);
+  if (replica == nullptr || replica->leader_epoch() != done.epoch) return;
+  if (replica->as_follower() != nullptr) replica->as_follower()->allow_truncation(done.start);
+  if (replica->bucket_verdict() != remote::LogVerdict::keep) restart_at_upload_offset(*replica);
 }
 
 // --- The last replica

@@ -15,7 +15,7 @@
 //
 // This class also handles a follower whose leader lacks records that may have been acknowledged (judge_truncation()).
 // The follower either asks the controller for another leader, or copies the records into a folder and writes a loss
-// report before it truncates them.
+// report before it truncates them. A new leader whose log contradicts the bucket is treated likewise (Replica::bucket_verdict()).
 #pragma once
 
 #include <map>
@@ -151,6 +151,9 @@ class ReplicaRepair {
   void keep_damaged_folders(const Replica& replica);
   void delete_damaged_folders(const TopicId& topic, const TopicPartition& partition);
   void handle_divergence(Replica& replica, Diverged& diverged, const MetadataImage& image);
+  void follow_bucket(Replica& replica, Diverged& diverged);
+  void copy_tail(Replica& replica, Diverged& diverged, Offset start);
+  void restart_at_upload_offset(Replica& replica);
   void refuse_truncation(const Replica& replica, Diverged& diverged, const PartitionImage& partition);
   void on_tail_copied(const TailCopy& job);
   void continue_salvage(Replica& replica, const PartitionImage& partition, bool may_lose);

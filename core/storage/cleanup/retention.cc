@@ -18,11 +18,18 @@ Duration min_age_of(const Log& log) {
 
 RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now, Duration min_age) {
+  const RetentionLimits limits =
+      settings.deletes ? RetentionLimits{settings.retention_ms, settings.retention_size} : RetentionLimits();
+  return plan_retention(segments, log_start, high_watermark, limits, now, min_age);
+}
+
+RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
+                             RetentionLimits limits, Timestamp now, Duration min_age) {
   RetentionPlan plan{.log_start = log_start};
   int64_t excess = 0;
-  if (settings.deletes && settings.retention_size >= 0) {
+  if (limits.size >= 0) {
     for (const SegmentInfo& segment : segments) excess += segment.size;
-    excess -= settings.retention_size;
+    excess -= limits.size;
   }
   for (const SegmentInfo& segment : segments) {
     const bool active = &segment == &segments.back();
@@ -31,10 +38,10 @@ RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_s
       ++plan.by_log_start;
     } else if (min_age > Duration() && now - segment.largest_timestamp + segment.added_age < min_age) {
       break;
-    } else if (settings.deletes && settings.retention_size >= 0 && excess >= segment.size) {
+    } else if (limits.size >= 0 && excess >= segment.size) {
       ++plan.by_size;
-    } else if (settings.deletes && settings.retention_ms >= 0 && segment.largest_timestamp >= Timestamp::from_ms(0) &&
-               now - segment.largest_timestamp + segment.added_age > Duration::from_ms(settings.retention_ms)) {
+    } else if (limits.ms >= 0 && segment.largest_timestamp >= Timestamp::from_ms(0) &&
+               now - segment.largest_timestamp + segment.added_age > Duration::from_ms(limits.ms)) {
       ++plan.by_time;
     } else {
       break;

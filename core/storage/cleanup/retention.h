@@ -38,6 +38,9 @@ struct RetentionPlan {
 // Neither size nor time deletes a segment that is younger than `min_age`.
 RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
                              const LogSettings& settings, Timestamp now, Duration min_age = Duration());
+// The same with other limits than the log's own, for both tiers of a tiered topic.
+RetentionPlan plan_retention(std::span<const SegmentInfo> segments, Offset log_start, Offset high_watermark,
+                             RetentionLimits limits, Timestamp now, Duration min_age = Duration());
 
 // Returns whether a dormant log is worth loading, because retention would delete one of its segments. The oldest
 // segment decides, because it is deleted first. Returns true if that segment is unknown.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/foundation/model/handles/replicas.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/handles/topics.h"
 #include "core/foundation/model/limits/protocol.h"
 
@@ -26,6 +27,8 @@ CleanupPolicy read_cleanup_policy(const SettingValues& topic) {
     policy.deletes |= *word == "delete";
     policy.compacts |= *word == "compact";
   }
+  // The controller refuses to compact a tiered topic, but the cluster's default may have changed since.
+  if (policy.compacts && topic.get(settings::kRemoteStorageEnable)) return {.deletes = true};
   return policy;
 }
 
@@ -56,6 +59,19 @@ LogSettings::LogSettings(const SettingValues& topic, const SettingValues& node)
   const CleanupPolicy cleanup = read_cleanup_policy(topic);
   deletes = cleanup.deletes;
   compacts = cleanup.compacts;
+  if (!topic.get(settings::kRemoteStorageEnable)) return;
+  tiering = {.retention = deletes ? RetentionLimits{retention_ms, retention_size} : RetentionLimits(),
+             .copies = !topic.get(settings::kRemoteCopyDisable),
+             .copy_lag_ms = topic.get(settings::kRemoteCopyLagMs),
+             .copy_lag_size = topic.get(settings::kRemoteCopyLagBytes)};
+  // Local retention deletes no record, so it applies to mirror topics and without a cleanup policy, too.
+  const auto local = [&](const settings::IntegerSetting& own, const settings::IntegerSetting& total) {
+    constexpr int64_t kLikeTotal = -2;
+    return topic.get(own) != kLikeTotal ? topic.get(own) : cleanup.deletes ? topic.get(total) : -1;
+  };
+  deletes = true;
+  retention_ms = local(settings::kLocalRetentionMs, settings::kRetentionMs);
+  retention_size = local(settings::kLocalRetentionBytes, settings::kRetentionBytes);
 }
 
 }  // namespace ottla

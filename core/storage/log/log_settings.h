@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "core/foundation/base/time.h"
 #include "core/foundation/model/limits/producers.h"
@@ -18,6 +19,26 @@ struct CleanupPolicy {
   bool compacts = false;
 };
 CleanupPolicy read_cleanup_policy(const SettingValues& topic);
+
+// A limit of -1 means none.
+struct RetentionLimits {
+  int64_t ms = -1;
+  int64_t size = -1;
+
+  friend bool operator==(const RetentionLimits&, const RetentionLimits&) = default;
+};
+
+// The settings of a topic with remote.storage.enable.
+struct TieringSettings {
+  // These limit both tiers together.
+  RetentionLimits retention;
+  // These come from remote.log.copy.disable, remote.copy.lag.ms and remote.copy.lag.bytes.
+  bool copies = true;
+  int64_t copy_lag_ms = 0;
+  int64_t copy_lag_size = -1;
+
+  friend bool operator==(const TieringSettings&, const TieringSettings&) = default;
+};
 
 struct LogSettings {
   // The default constructor takes the default of every setting.
@@ -44,12 +65,13 @@ struct LogSettings {
   int64_t flush_records;
 
   // These come from cleanup.policy, retention.ms, retention.bytes and file.delete.delay.ms. A retention of -1 means no
-  // limit.
+  // limit. A tiered topic has local.retention.ms and local.retention.bytes here.
   bool deletes = false;
   bool compacts = false;
   int64_t retention_ms;
   int64_t retention_size;
   Duration file_delete_delay;
+  std::optional<TieringSettings> tiering;
 
   // These come from delete.retention.ms, min.compaction.lag.ms, max.compaction.lag.ms and min.cleanable.dirty.ratio.
   int64_t delete_retention_ms;

@@ -62,7 +62,8 @@ node("inter.broker.listener.name", string, nullptr,
      "The listener that other nodes connect to if this node is only a broker; by default the first. Nodes with the "
      "controller role are reached on the listener in controller.listener.names."),
 node("follower.fetch.last.tiered.offset.enable", boolean, "false",
-     "Lets a new follower start after the records in remote storage.").refused(kNoTiers),
+     "Lets a new replica of a tiered partition start after the records in remote storage. The leader's value counts, "
+     "and the other replicas then drop their local copies of those records.").cluster_wide(),
 
 node("quota.window.num", int32, "11",
      "An idle client can save up its quota for this many windows, minus one, and use it in a burst.").at_least(1),

@@ -21,7 +21,12 @@ inline constexpr std::string_view kNoJava = "it names a Java class, and Ottla do
 inline constexpr std::string_view kNoReporters =
     "metrics are served by the node itself; there are no reporters to load";
 inline constexpr std::string_view kNoTelemetry = "the node does not ask clients for their metrics";
-inline constexpr std::string_view kNoTiers = "tiered storage is not implemented; data is on local disks only";
+inline constexpr std::string_view kBuiltInTiers =
+    "tiered storage is built in and loads no Java classes; set ottla.remote.url to a bucket";
+inline constexpr std::string_view kRemoteCache =
+    "the index of a remote log is cached in memory, within ottla.memory.budget.bytes";
+inline constexpr std::string_view kRemoteMetadata = "the metadata log has the state of remote logs";
+inline constexpr std::string_view kRemoteRate = "the rate is limited by a token bucket that holds one second";
 inline constexpr std::string_view kNoShareCoordinator = "the group coordinator keeps the state of share groups";
 inline constexpr std::string_view kShareAssignment = "share group assignments are computed instantly by a formula";
 inline constexpr std::string_view kAssignsAtOnce =

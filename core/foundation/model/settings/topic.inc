@@ -73,19 +73,22 @@ topic("follower.replication.throttled.replicas", list, "",
       "Replicas that are throttled as followers, each as partition:broker; * means all.")
     .follows(setting_validators::kThrottledReplicas)
     .not_yet(kOneNode),
-topic("remote.storage.enable", boolean, "false", "Keeps old segments in remote storage.").refused(kNoTiers),
-topic("local.retention.ms", int64, "-2", "Age up to which tiered records also stay on local disks.").at_least(-2)
-    .falls_back_to("log.local.retention.ms").no_effect(kNoTiers),
-topic("local.retention.bytes", int64, "-2", "Size up to which tiered records also stay on local disks.").at_least(-2)
-    .falls_back_to("log.local.retention.bytes").no_effect(kNoTiers),
-topic("remote.log.copy.disable", boolean, "false", "Stops copying to remote storage.").no_effect(kNoTiers),
-topic("remote.copy.lag.ms", int64, "0", "Age below which segments are not copied to remote storage.").at_least(-1)
-    .falls_back_to("log.remote.copy.lag.ms").no_effect(kNoTiers),
-topic("remote.copy.lag.bytes", int64, "-1", "Size below which segments are not copied to remote storage.").at_least(-1)
-    .falls_back_to("log.remote.copy.lag.bytes").no_effect(kNoTiers),
+topic("remote.storage.enable", boolean, "false", "Keeps the topic's history in the bucket of ottla.remote.url."),
+topic("local.retention.ms", int64, "-2",
+      "Age up to which tiered records also stay on local disks; -2 means retention.ms.").at_least(-2)
+    .falls_back_to("log.local.retention.ms"),
+topic("local.retention.bytes", int64, "-2",
+      "Size up to which tiered records also stay on local disks; -2 means retention.bytes.").at_least(-2)
+    .falls_back_to("log.local.retention.bytes"),
+topic("remote.log.copy.disable", boolean, "false", "Stops copying to remote storage. What is there stays readable."),
+topic("remote.copy.lag.ms", int64, "0",
+      "A closed segment is copied to remote storage at this age; -1 means when local retention needs that.")
+    .at_least(-1).falls_back_to("log.remote.copy.lag.ms"),
+topic("remote.copy.lag.bytes", int64, "-1",
+      "A closed segment is also copied when this many bytes follow it; -1 means when local retention needs that.")
+    .at_least(-1).falls_back_to("log.remote.copy.lag.bytes"),
 topic("remote.log.delete.on.disable", boolean, "false",
-      "Deletes remote data when tiered storage is turned off for the topic.")
-    .no_effect(kNoTiers),
+      "Lets remote.storage.enable be turned off, which deletes the topic's records in remote storage."),
 topic("errors.deadletterqueue.group.enable", boolean, "false",
       "Lets the topic receive records that a share group could not deliver."),
 topic("internal.segment.bytes", int32, nullptr, "Kafka's tests use it for smaller segments.")

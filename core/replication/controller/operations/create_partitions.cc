@@ -4,6 +4,7 @@
 
 #include "core/foundation/model/topic_name.h"
 #include "core/metadata/mirror_topics.h"
+#include "core/metadata/remote_logs.h"
 #include "core/metadata/snapshot.h"
 #include "core/replication/controller/operations/operations.h"
 #include "core/replication/controller/partition_change.h"
@@ -26,6 +27,8 @@ ApiError add_partitions(Operation& operation, ReplicaPlacer& placer, const NewPa
             "This server does not host this topic-partition. No topic has this name."};
   if (is_fenced_copier(operation.image, topic->name, requested.ottla_mirror_source))
     return {kMirrorRefusal, std::string(kFencedCopierMessage)};
+  if (is_attached(operation.image, *topic))
+    return {ErrorCode::policy_violation, "The topic is attached read-only, and has the partitions of its source."};
   if (topic->name == kSchemasTopic)
     return {ErrorCode::invalid_partitions, "The topic holds the schema registry, which has one partition."};
   if (topic->name == kAuditTopic)

@@ -1,6 +1,8 @@
 // Declares all operations of the controller. The header is private to this module; other modules use the channel.
 #pragma once
 
+#include "core/protocol/wire/messages/1007_attach_remote_topic.h"
+#include "core/protocol/wire/messages/1008_take_over_remote_topic.h"
 #include "core/protocol/wire/messages/19_create_topics.h"
 #include "core/protocol/wire/messages/20_delete_topics.h"
 #include "core/protocol/wire/messages/30_create_acls.h"
@@ -41,12 +43,18 @@ wire::UnregisterControllerResponse unregister_controller(Operation& operation,
                                                          const wire::UnregisterControllerRequest& request);
 wire::AlterClientQuotasResponse alter_client_quotas(Operation& operation,
                                                     const wire::AlterClientQuotasRequest& request);
+wire::AttachRemoteTopicResponse attach_remote_topic(Operation& operation,
+                                                    const wire::AttachRemoteTopicRequest& request);
+wire::TakeOverRemoteTopicResponse take_over_remote_topic(Operation& operation,
+                                                         const wire::TakeOverRemoteTopicRequest& request);
 
 // These operations handle requests from brokers. Each puts either an error or its result (`what`) into the response.
 void register_broker(Operation& operation, const RegisterBroker& request, ControllerResponse& response);
 void broker_heartbeat(Operation& operation, const BrokerHeartbeat& request, ControllerResponse& response);
 void alter_partition(Operation& operation, const AlterPartition& request, ControllerResponse& response);
 void allocate_producer_ids(Operation& operation, const AllocateProducerIds& request, ControllerResponse& response);
+// `request` is an encoded RemoteLogChange.
+void change_remote_log(Operation& operation, BytesView request, ControllerResponse& response);
 
 // Adds the records that remove the topics that delete_topics() has chosen, as many as fit in one step.
 void remove_topics(Operation& operation);

@@ -69,7 +69,7 @@ bool compare_replicas(World& world, const ClusterMonitor& monitor, const TopicPa
     if (replica == nullptr || !replica->ready() || replica->log().compaction.is_replacing()) return false;
     all.push_back({&machine, replica});
     if (replica->log_end() != all.front().replica->log_end()) return false;
-    start = std::max(start, replica->log_start());
+    start = std::max(start, replica->local_start());
   }
   if (all.empty()) return true;
   std::string difference = all.front().replica->log().settings().compacts ? compare_keys(all, start, invariants)

@@ -22,7 +22,7 @@ void ReplicaInvariants::observe(size_t node) {
                "has records of leader epoch " + std::to_string(latest.value()) + ", but knows only epoch " +
                    std::to_string(replica->leader_epoch().value()));
       }
-      partition.log_starts[broker] = std::max(partition.log_starts[broker], replica->log_start());
+      partition.log_starts[broker] = std::max(partition.log_starts[broker], replica->local_start());
       if (record_commits(*replica, partition)) check_electable(topic, partition, true);
       if (replica->log_end() < partition.committed_end()) check_electable(topic, partition, false);
     }
@@ -130,7 +130,7 @@ const Replica* ReplicaInvariants::trusted_replica(BrokerId broker, const Topic& 
 
 bool ReplicaInvariants::record_commits(const Replica& replica, Partition& partition) const {
   if (!replica.is_leader() || replica.leader_epoch() < partition.first_epoch) return false;
-  const Offset from = std::max(partition.committed_end(), replica.log_start());
+  const Offset from = std::max(partition.committed_end(), replica.local_start());
   if (replica.high_watermark() <= from) return false;
   partition.is_persisted = replica.log().settings().persisted;
   const std::vector<EpochStart>& lines = replica.log().epochs().lines();

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <utility>
 
+#include "core/foundation/io/memory_file.h"
 #include "core/foundation/model/limits/log.h"
 #include "core/storage/log/log.h"
 #include "core/storage/log/read/cold_read.h"
@@ -15,32 +16,15 @@ namespace ottla {
 namespace {
 
 // The bytes of a slice whose file may not stay open. They count in `total_size` while they exist.
-class CopiedSlice final : public File {
+class CopiedSlice final : public MemoryFile {
  public:
-  CopiedSlice(BytesBuffer bytes, std::shared_ptr<std::atomic<int64_t>> total_size)
-      : bytes_(bytes.freeze()), total_size_(std::move(total_size)) {
-    *total_size_ += static_cast<int64_t>(bytes_.size());
+  CopiedSlice(BytesBuffer copy, std::shared_ptr<std::atomic<int64_t>> total_size)
+      : MemoryFile(copy.freeze()), total_size_(std::move(total_size)) {
+    *total_size_ += std::ssize(bytes());
   }
-  ~CopiedSlice() override { *total_size_ -= static_cast<int64_t>(bytes_.size()); }
-
-  [[nodiscard]] IoResult<size_t> read(int64_t position, std::span<uint8_t> out) const override {
-    const BytesView rest = bytes_.view().from(std::min(static_cast<size_t>(position), bytes_.size()));
-    const size_t count = std::min(rest.size(), out.size());
-    std::copy_n(rest.begin(), count, out.begin());
-    return count;
-  }
-  [[nodiscard]] IoResult<size_t> read_cached(int64_t position, std::span<uint8_t> out) const override {
-    return read(position, out);
-  }
-  [[nodiscard]] IoResult<int64_t> size() const override { return static_cast<int64_t>(bytes_.size()); }
-  [[nodiscard]] std::string_view path() const override { return "(memory)"; }
-  IoResult<> write(int64_t, std::span<const BytesView>) override { OTTLA_UNREACHABLE("a slice is only read"); }
-  IoResult<> truncate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
-  IoResult<> preallocate(int64_t) override { OTTLA_UNREACHABLE("a slice is only read"); }
-  IoResult<> sync() override { return {}; }
+  ~CopiedSlice() override { *total_size_ -= std::ssize(bytes()); }
 
  private:
-  const Bytes bytes_;
   const std::shared_ptr<std::atomic<int64_t>> total_size_;
 };
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/foundation/base/crc32c.h"
-#include "core/protocol/record/record_iterator.h"
 #include "core/storage/log/files/checkpoints.h"
 #include "core/storage/log/files/segment_files.h"
 
@@ -13,8 +12,7 @@ Job::Step OffsetForTime::step() {
   if (part_ == parts_.size()) return Step::done;
   Part& part = parts_[part_];
   const Step step = checksums_.has_value() ? search_chunk(part) : begin_part(part);
-  const bool found = found_.has_value() && wanted_ == TimestampSearch::first;
-  if (step == Step::more || found || has_failed()) return step;
+  if (step == Step::more || search_.is_over() || has_failed()) return step;
   part.file.reset();
   ++part_;
   checksums_.reset();
@@ -31,7 +29,7 @@ int64_t OffsetForTime::search_start(const SegmentIndexes& indexes, Timestamp tim
 }
 
 Job::Step OffsetForTime::begin_part(Part& part) {
-  if (part.summary.largest_timestamp < timestamp_) return Step::done;
+  if (part.summary.largest_timestamp < search_.timestamp()) return Step::done;
   if (part.file == nullptr) {
     auto file = disk_.open(segment_file_path(directory_, part.summary.base, kLogSuffix), Access::read);
     if (!file.ok()) {
@@ -50,9 +48,8 @@ Job::Step OffsetForTime::begin_part(Part& part) {
     }
     part.start = 0;
     if (*indexes != nullptr) {
-      if (wanted_ == TimestampSearch::latest)
-        timestamp_ = std::max(timestamp_, latest_indexed_timestamp(**indexes, start_, end_));
-      part.start = search_start(**indexes, timestamp_);
+      search_.note_timestamp(latest_indexed_timestamp(**indexes, search_.start(), search_.end()));
+      part.start = search_start(**indexes, search_.timestamp());
     }
   }
   position_ = *part.start;
@@ -76,46 +73,11 @@ Job::Step OffsetForTime::search_chunk(const Part& part) {
     damage_ = "checksum does not match in " + path + " after byte " + std::to_string(chunk->start);
     return Step::done;
   }
-  BytesView rest = buffer_.view().from(static_cast<size_t>(position_ - chunk->start));
-  while (!rest.empty()) {
-    size_t size = 0;
-    if (is_cancelled() || search_batch(rest, size)) return Step::done;
-    rest = rest.from(size);
-  }
+  search_.search(buffer_.view().from(static_cast<size_t>(position_ - chunk->start)), scratch_, is_cancelled());
+  if (search_.failed() == RecordSearch::Failed::malformed) damage_ = "batch malformed in " + directory_;
+  if (search_.is_over()) return Step::done;
   position_ = chunk->end;
   return position_ < part.summary.size ? Step::more : Step::done;
-}
-
-// True when the search is over: it found the record, passed the end, or has failed.
-bool OffsetForTime::search_batch(BytesView rest, size_t& size) {
-  const auto batch = BatchView::first_of(rest);
-  if (!batch.ok()) {
-    damage_ = "batch malformed in " + directory_;
-    return true;
-  }
-  size = batch->size();
-  if (batch->base_offset() >= end_) {
-    part_ = parts_.size() - 1;  // no later segment has it either
-    return true;
-  }
-  if (batch->last_offset() < start_ || batch->max_timestamp() < timestamp_) return false;
-  RecordIterator records(*batch, scratch_);
-  records.limit_record_size(record_size_max_);
-  RecordView record;
-  while (true) {
-    const auto more = records.skim(record);
-    if (!more.ok()) {
-      exceeds_memory_ = more.error().kind == BatchErrorKind::uncompressed_too_large;
-      exceeds_record_size_ = more.error().kind == BatchErrorKind::record_too_large;
-      if (!has_failed()) damage_ = "record malformed in " + directory_;
-      return true;
-    }
-    if (!*more) return false;
-    if (record.offset() < start_ || record.timestamp() < timestamp_) continue;
-    if (record.offset() < end_) found_ = Found{record.offset(), record.timestamp(), batch->leader_epoch()};
-    if (wanted_ == TimestampSearch::first || record.offset() >= end_) return true;
-    timestamp_ = record.timestamp() + Duration::from_ms(1);
-  }
 }
 
 }  // namespace ottla

@@ -11,16 +11,10 @@
 #include "core/foundation/io/job.h"
 #include "core/protocol/record/decompression_scratch.h"
 #include "core/storage/log/marks.h"
+#include "core/storage/log/read/record_search.h"
 #include "core/storage/log/segment/segment_content.h"
 
 namespace ottla {
-
-enum class TimestampSearch : uint8_t {
-  // Finds the first record at or after the given timestamp.
-  first,
-  // Finds the first record that has the largest timestamp. The given timestamp is a lower bound for the result.
-  latest,
-};
 
 class OffsetForTime final : public Job {
  public:
@@ -34,13 +28,7 @@ class OffsetForTime final : public Job {
     // The search begins at this file position, which is known if the segment's indexes are in memory.
     std::optional<int64_t> start;
   };
-  struct Found {
-    Offset offset;
-    Timestamp timestamp;
-    LeaderEpoch epoch = kNoLeaderEpoch;
-
-    friend bool operator==(const Found&, const Found&) = default;
-  };
+  using Found = RecordSearch::Found;
 
   // Searches the offsets [start, end). A codec may take `codec_size_max` bytes of memory. The search fails at a
   // compressed record above `record_size_max`.
@@ -51,12 +39,8 @@ class OffsetForTime final : public Job {
         marks_(marks),
         directory_(std::move(directory)),
         parts_(std::move(parts)),
-        wanted_(wanted),
-        timestamp_(timestamp),
-        start_(start),
-        end_(end),
+        search_(wanted, timestamp, start, end, record_size_max),
         generation_(generation),
-        record_size_max_(record_size_max),
         scratch_(codec_size_max) {}
 
   // These two functions read only the indexes. The first returns a timestamp that some record in [start, end) has, so
@@ -69,15 +53,12 @@ class OffsetForTime final : public Job {
   [[nodiscard]] std::string_view name() const override { return kName; }
   [[nodiscard]] bool is_throttled() const override { return true; }
 
+  [[nodiscard]] const RecordSearch& search() const { return search_; }
   // Returns nothing if no record is at or after the timestamp. The result is meaningless if the search has failed.
-  [[nodiscard]] const std::optional<Found>& found() const { return found_; }
+  [[nodiscard]] const std::optional<Found>& found() const { return search_.found(); }
   [[nodiscard]] bool has_failed() const {
-    return error_.has_value() || damage_.has_value() || exceeds_memory_ || exceeds_record_size_;
+    return error_.has_value() || damage_.has_value() || search_.failed() != RecordSearch::Failed::no;
   }
-  // Returns whether a batch needs more memory than the job has. Such a batch was stored under a larger memory budget.
-  [[nodiscard]] bool exceeds_memory() const { return exceeds_memory_; }
-  // Returns whether a record is too large, because it was stored under a higher max.decompressed.message.bytes.
-  [[nodiscard]] bool exceeds_record_size() const { return exceeds_record_size_; }
   [[nodiscard]] const std::optional<IoError>& error() const { return error_; }
   [[nodiscard]] const std::optional<std::string>& damage() const { return damage_; }
   // Returns the segment in which the search ended.
@@ -87,29 +68,20 @@ class OffsetForTime final : public Job {
  private:
   Step begin_part(Part& part);
   Step search_chunk(const Part& part);
-  bool search_batch(BytesView rest, size_t& size);
 
   Disk& disk_;
   Marks& marks_;
   std::string directory_;
   std::vector<Part> parts_;
-  TimestampSearch wanted_;
-  // Records below this timestamp are skipped. A search for the largest timestamp raises it with each later record.
-  Timestamp timestamp_;
-  Offset start_;
-  Offset end_;
+  RecordSearch search_;
   uint64_t generation_;
-  int32_t record_size_max_;
   size_t part_ = 0;
   std::optional<ChunkChecksums> checksums_;
   int64_t position_ = 0;
   BytesBuffer buffer_;
   DecompressionScratch scratch_;
-  std::optional<Found> found_;
   std::optional<IoError> error_;
   std::optional<std::string> damage_;
-  bool exceeds_memory_ = false;
-  bool exceeds_record_size_ = false;
 };
 
 }  // namespace ottla

@@ -1,0 +1,245 @@
+#include "core/broker/tiering/round.h"
+
+#include "core/broker/partitions/cold_reads.h"
+#include "core/foundation/model/limits/tiering.h"
+#include "core/replication/replica/replica.h"
+#include "core/storage/remote/rules.h"
+
+namespace ottla {
+
+RemoteRound::RemoteRound(TieringContext& context, const Replica& leader, Offset end, remote::TopicDescription topic,
+                         std::function<void()> on_ended)
+    : context_(context),
+      log_(leader.number()),
+      epoch_(leader.leader_epoch()),
+      record_(leader.remote()),
+      planned_end_(end),
+      topic_(std::move(topic)),
+      on_ended_(std::move(on_ended)) {
+  context_.rounds.insert(log_);
+  run(std::make_unique<remote::InspectFolder>(*context_.bucket, record_, context_.reader.find_root(*record_)),
+      &RemoteRound::on_inspected);
+}
+
+template <class J>
+void RemoteRound::run(std::unique_ptr<J> job, void (RemoteRound::*then)(J&), size_t memory_size) {
+  if (job_count_++ == 0) progress_at_ = context_.broker.now;
+  const auto done = [this, then](J& ended) {
+    --job_count_;
+    progress_at_ = context_.broker.now;
+    if constexpr (std::is_base_of_v<remote::BucketJob, J>) {
+      if (ended.error().has_value()) return end({.error = ended.error()->text});
+    }
+    (this->*then)(ended);
+  };
+  context_.run(*lifetime_, std::move(job), done, memory_size);
+}
+
+void RemoteRound::end(Outcome outcome) {
+  lifetime_.reset();
+  root_.reset();
+  job_count_ = 0;
+  outcome_ = std::move(outcome);
+  on_ended_();
+}
+
+Replica* RemoteRound::leader() {
+  Replica* replica = context_.find_leader(log_, epoch_);
+  const RemoteLog* now = replica == nullptr ? nullptr : replica->remote().get();
+  if (now != nullptr && now->folder == record_->folder && now->root == record_->root && now->state == record_->state) {
+    record_ = replica->remote();
+    return replica;
+  }
+  end({.is_outdated = true});
+  return nullptr;
+}
+
+// --- The inspection
+
+void RemoteRound::on_inspected(remote::InspectFolder& job) {
+  const Replica* replica = leader();
+  if (replica == nullptr) return;
+  roots_ = job.roots();
+  if (record_->state == RemoteLogState::owned) return inspect_owned(*replica, job.root());
+  if (job.root() == nullptr && record_->version() > 0) return set_halt_reason("its folder has no complete root");
+  if (record_->state == RemoteLogState::attached) return adopt(job.root());
+  take_over(*replica, job.root());
+}
+
+void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& committed) {
+  const std::optional<std::string> foreign = remote::find_foreign_change(*record_, roots_, replica.local_start());
+  if (foreign.has_value() || record_->is_halted()) return set_halt_reason(foreign.value_or(""));
+  // A leader that did not know of the tiering yet has deleted these records, as retention does.
+  if (replica.local_start() > record_->upload_offset()) {
+    RemoteLog changed = *record_;
+    changed.start = replica.local_start();
+    return commit(RemoteLogChange::Kind::raise_start, std::move(changed));
+  }
+  if (committed != nullptr) context_.reader.replace_root(*record_, committed);
+  const Offset from = record_->upload_offset();
+  const bool is_root_current =
+      committed != nullptr && committed->start == record_->start && record_->root.topic_crc == topic_.crc();
+  if (is_root_current && planned_end_ <= from) return end({.own_roots = std::move(roots_)});
+  begin_root(committed, from, std::max(from, planned_end_), record_->version() + 1);
+  continue_upload();
+}
+
+void RemoteRound::adopt(const remote::RootPtr& newest) {
+  if (newest == nullptr || newest->upload <= record_->root.upload) return set_halt_reason("");
+  RemoteLog changed = *record_;
+  changed.root = newest->summary();
+  commit(RemoteLogChange::Kind::adopt, std::move(changed), newest);
+}
+
+// The newest root may end below the local start, if the bucket is an older copy. The offsets between them are lost, and
+// become a gap. Otherwise they would count as deleted, and with them the whole history.
+void RemoteRound::take_over(const Replica& replica, const remote::RootPtr& newest) {
+  const Offset from = std::max(record_->start, newest == nullptr ? record_->end() : newest->upload.end);
+  const Offset end = std::max(from, replica.local_start());
+  begin_root(newest, from, end, remote::take_over_version(*record_, roots_));
+  if (from == end) return continue_upload();
+  is_encoding_ = true;
+  run(std::make_unique<remote::EncodeObject>(
+          remote::EncodeObject::Input{.object = {root_->upload, 0}, .batches = {}, .start = from, .end_max = end}),
+      &RemoteRound::on_encoded);
+}
+
+void RemoteRound::begin_root(const remote::RootPtr& base, Offset from, Offset end, int64_t version) {
+  root_ = {.folder = record_->folder,
+           .upload = {end, version, Uuid::random(*context_.broker.entropy)},
+           .start = base == nullptr ? from : std::max(base->start, record_->start),
+           .topic = std::move(topic_),
+           .entries = base == nullptr ? remote::IndexPage() : base->entries};
+  next_ = from;
+}
+
+// --- The upload
+
+void RemoteRound::continue_upload() {
+  if (!root_.has_value() || is_encoding_) return;
+  Replica* replica = leader();
+  if (replica == nullptr) return;
+  if (next_ == root_->upload.end) {
+    if (job_count_ > 0) return;
+    root_->start = std::max(root_->start, std::min(record_->start, next_));
+    auto job = std::make_unique<remote::WriteRoot>(*context_.bucket, *std::exchange(root_, std::nullopt),
+                                                   context_.layout.page_entry_count);
+    return run(std::move(job), &RemoteRound::on_root_written);
+  }
+  // The records have been deleted meanwhile.
+  if (next_ < replica->local_start()) return end({.is_outdated = true});
+  if (job_count_ >= limits::kRemoteRequestsPerPartitionMax) return;
+  if (cold_offset_.has_value() && context_.cold_reads.pending(log_, *cold_offset_)) return;
+  if (!context_.may_upload_object()) {
+    context_.has_waiting_uploads = true;
+    return;
+  }
+  std::optional<remote::EncodeObject::Input> input = read_next(replica->log());
+  if (!input.has_value()) return;
+  const auto size = static_cast<size_t>(input->batches.size);
+  cold_read_count_ = 0;
+  is_encoding_ = true;
+  context_.charge_upload(size);
+  run(std::make_unique<remote::EncodeObject>(std::move(*input)), &RemoteRound::on_encoded, size);
+}
+
+std::optional<remote::EncodeObject::Input> RemoteRound::read_next(Log& log) {
+  const Offset upload_end = root_->upload.end;
+  const auto fail = [&](std::string_view why) {
+    end({.error = "the records at offset " + std::to_string(next_.value()) +
+                  " cannot be read from the disk: " + std::string(why)});
+    return std::nullopt;
+  };
+  remote::EncodeObject::Input input{.object = {root_->upload, root_->object_count},
+                                    .batches = {},
+                                    .start = next_,
+                                    .end_max = upload_end,
+                                    .epoch = log.epochs().at(upload_end - 1),
+                                    .block_size = context_.layout.block_size};
+  // A compaction from before the tiering, or a repair, may have left segments without batches.
+  size_t index = log.segments.index_at(next_);
+  while (index < log.segments.count() && log.segments[index].empty()) ++index;
+  if (index == log.segments.count() || log.segments[index].base() >= upload_end) return input;
+  ReadRequest request{.offset = std::max(next_, log.segments[index].base()),
+                      .end = upload_end,
+                      .size_max = context_.layout.object_size,
+                      .is_kept = true};
+  request.may_block = std::exchange(cold_offset_, std::nullopt) == request.offset;
+  auto read = log.reader.read(request);
+  if (read.ok() && !read->needs_cold_read && read->records.size == 0) {
+    // Only the position of the next batch proves that the remaining offsets have none.
+    request.end = log.log_end();
+    request.size_max = 1;
+    read = log.reader.read(request);
+    if (read.ok() && !read->needs_cold_read) {
+      if (read->records.size > 0 && read->first_base >= upload_end) return input;
+      return fail("no batch ends where the upload does");
+    }
+  }
+  if (!read.ok()) return fail(text(read.error().code()));
+  if (read->needs_cold_read) return await_cold_read(log, request);
+  auto aborted = log.reader.aborted_in(next_, read->end_max);
+  if (!aborted.ok()) return fail(text(aborted.error().code()));
+  if (aborted->needs_cold_read)
+    return await_cold_read(log, {.offset = aborted->cold_offset, .end = log.log_end(), .size_max = 1});
+  input.batches = std::move(read->records);
+  input.end_max = read->end_max;
+  input.aborted = std::move(aborted->aborted);
+  return input;
+}
+
+// A transaction may span many segments, and each may need a cold read for its aborted index.
+std::nullopt_t RemoteRound::await_cold_read(Log& log, const ReadRequest& request) {
+  constexpr int kColdReadsMax = 16;
+  cold_offset_ = request.offset;
+  if (++cold_read_count_ > kColdReadsMax || !context_.cold_reads.start(log, request))
+    end({.error = "the records at offset " + std::to_string(request.offset.value()) + " cannot be read from the disk"});
+  return std::nullopt;
+}
+
+void RemoteRound::on_encoded(remote::EncodeObject& job) {
+  is_encoding_ = false;
+  if (!job.error().empty()) return end({.error = job.error()});
+  root_->entries.insert(root_->entries.end(), job.entries().begin(), job.entries().end());
+  next_ = job.entries().back().end;
+  root_->entries.back().ends_span |= next_ == root_->upload.end;
+  Bytes bytes = job.take_bytes();
+  const size_t size = bytes.size();
+  const std::string key = remote::object_key(root_->folder, {root_->upload, root_->object_count++});
+  run(std::make_unique<remote::PutObject>(*context_.bucket, key, std::move(bytes)), &RemoteRound::on_put, size);
+  continue_upload();
+}
+
+void RemoteRound::on_put(remote::PutObject&) { continue_upload(); }
+
+void RemoteRound::on_root_written(remote::WriteRoot& job) {
+  RemoteLog changed = *record_;
+  changed.root = job.root()->summary();
+  const bool is_owned = record_->state == RemoteLogState::owned;
+  commit(is_owned ? RemoteLogChange::Kind::upload : RemoteLogChange::Kind::take_over, std::move(changed), job.root());
+}
+
+// --- The commit
+
+void RemoteRound::set_halt_reason(std::string reason) {
+  if (reason == record_->halt_reason) return end({});
+  RemoteLog changed = *record_;
+  changed.halt_reason = std::move(reason);
+  commit(RemoteLogChange::Kind::set_halt_reason, std::move(changed));
+}
+
+void RemoteRound::commit(RemoteLogChange::Kind kind, RemoteLog changed, remote::RootPtr root) {
+  changed.start = std::max(changed.start, changed.root.start);
+  // An adoption begins another epoch, which ends this round before it learns the outcome.
+  if (root != nullptr) context_.reader.replace_root(RemoteLog(), root);
+  const auto done = [this, kind, root = std::move(root)](ErrorCode error) {
+    if (error != ErrorCode::none)
+      return end({.error = "the controller has refused the commit: " + std::string(error_name(error))});
+    if (root != nullptr) context_.reader.replace_root(*record_, root);
+    if (kind == RemoteLogChange::Kind::upload) return end({.own_roots = std::move(roots_)});
+    end({.is_outdated = kind != RemoteLogChange::Kind::adopt});
+  };
+  context_.commit(*lifetime_, {kind, std::move(changed), epoch_, record_->version()}, done);
+}
+
+}  // namespace ottla

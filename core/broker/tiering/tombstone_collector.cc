@@ -1,0 +1,88 @@
+#include "core/broker/tiering/tombstone_collector.h"
+
+#include "core/foundation/model/handles/tiering.h"
+#include "core/storage/remote/sweep_jobs.h"
+
+namespace ottla {
+namespace {
+
+constexpr size_t kBusyFoldersMax = 256;
+constexpr size_t kEmptyingFoldersMax = 8;
+// A changed delay or a corrected clock is noticed after this time at the latest.
+constexpr Duration kTombstoneScanInterval = Duration::from_s(60);
+
+}  // namespace
+
+bool TombstoneCollector::is_collector() const {
+  const BrokerMap& brokers = context_.broker.image->brokers();
+  const auto lowest = std::ranges::find_if(brokers, [](const auto& entry) { return !entry.second->fenced; });
+  return lowest != brokers.end() && lowest->first == context_.broker.self;
+}
+
+void TombstoneCollector::turn() {
+  if (context_.broker.now < next_scan_) return;
+  next_scan_ = Instant::never();
+  if (!is_collector()) {
+    failures_ = {};
+    return;
+  }
+  context_.broker.image->for_each_tombstone([this](const RemoteLogPtr& tombstone) {
+    next_scan_ = std::min(next_scan_, context_.broker.now + kTombstoneScanInterval);
+    if (!busy_.contains(tombstone->folder)) handle(tombstone);
+    return busy_.size() < kBusyFoldersMax;
+  });
+}
+
+void TombstoneCollector::handle(const RemoteLogPtr& tombstone) {
+  const BrokerRuntime& broker = context_.broker;
+  if (tombstone->state == RemoteLogState::emptying) return empty_folder(tombstone);
+  if (!context_.is_clock_trusted) {
+    next_scan_ = std::min(next_scan_, broker.now + context_.milliseconds(settings::kRemoteTaskIntervalMs));
+    return;
+  }
+  RemoteLog changed = *tombstone;
+  if (tombstone->deleted_at == Timestamp::none()) {
+    changed.deleted_at = broker.wall;
+    return commit(RemoteLogChange::Kind::set_deleted_at, std::move(changed));
+  }
+  const TimeAdvances* advances = broker.options.time_advances;
+  const Duration age = broker.wall - tombstone->deleted_at +
+                       (advances == nullptr ? Duration() : advances->added_since(tombstone->deleted_at));
+  const Duration left = context_.milliseconds(settings::kRemoteDeleteDelayMs) - age;
+  if (left <= Duration()) return commit(RemoteLogChange::Kind::begin_emptying, std::move(changed));
+  next_scan_ = std::min(next_scan_, broker.now + left);
+}
+
+void TombstoneCollector::empty_folder(const RemoteLogPtr& tombstone) {
+  if (context_.broker.now < failures_.retry_at || job_count_ == kEmptyingFoldersMax) {
+    if (job_count_ == 0) next_scan_ = std::min(next_scan_, failures_.retry_at);
+    return;
+  }
+  if (context_.bucket == nullptr)
+    return context_.note_failure(failures_, tombstone->folder.path(), "this node has no ottla.remote.url");
+  const auto done = [this, tombstone](const remote::EmptyFolder& job) {
+    --job_count_;
+    busy_.erase(tombstone->folder);
+    request_scan();
+    const std::string url = context_.bucket->url(tombstone->folder.path());
+    if (job.error().has_value()) return context_.note_failure(failures_, url, job.error()->text);
+    failures_ = {};
+    if (!job.skip_reason().empty()) {
+      context_.broker.sink->warn("keeping the folder of a deleted partition, because it may belong to somebody else",
+                                 {{"folder", url}, {"why", job.skip_reason()}});
+    }
+    commit(RemoteLogChange::Kind::remove, *tombstone);
+  };
+  ++job_count_;
+  context_.run(busy_[tombstone->folder], std::make_unique<remote::EmptyFolder>(*context_.bucket, tombstone), done);
+}
+
+void TombstoneCollector::commit(RemoteLogChange::Kind kind, RemoteLog changed) {
+  const RemoteFolder folder = changed.folder;
+  context_.commit(busy_[folder], {kind, std::move(changed)}, [this, folder](ErrorCode) {
+    busy_.erase(folder);
+    request_scan();
+  });
+}
+
+}  // namespace ottla
