@@ -11,7 +11,9 @@
 //       log. So it returns a deleted offset if that one lies below the log start, and nothing if it may not be read
 //       yet, as is usual for the newest record of a busy partition.)
 //   -4  the first offset on the broker's own disk
-//   -5  the last offset in the bucket, or -1 if there is none
+//   -5  the last offset in the bucket, or -1 if nothing was uploaded. Once the bucket's records are all deleted, it lies
+//       below the log start and has no epoch, as in Kafka. (Kafka never counts records that were deleted before their
+//       upload, and forgets the offset with a restart.)
 //   -6  the first offset that has yet to be uploaded, or -1 if the partition is not tiered
 //   other negative numbers, and those that the request's version does not have: UNSUPPORTED_VERSION
 //
@@ -245,8 +247,8 @@ void find_tier_bound(const Replica& replica, int64_t at, Response::Partition& re
   };
   if (at == kEarliest) set(replica.log_start());
   if (at == kEarliestLocal) set(std::max(replica.local_start(), replica.log_start()));
-  if (at == kLatestTiered && remote != nullptr && remote->has_records())
-    set_offset(result, remote->end() - 1, remote->root.all.last_epoch);
+  if (at == kLatestTiered && remote != nullptr && remote->version() > 0)
+    set_offset(result, remote->end() - 1, remote->has_records() ? remote->root.all.last_epoch : kNoLeaderEpoch);
   if (at == kEarliestPending && replica.is_tiered())
     set(remote != nullptr ? remote->upload_offset() : replica.log_start());
 }

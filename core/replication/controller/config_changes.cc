@@ -159,27 +159,34 @@ ApiError check_audit_topic(const Operation& operation, const ConfigResource& res
   return {};
 }
 
-// `local` may not exceed `total`, and must equal it while nothing is copied.
-ApiError check_local_retention(const SettingValues& values, const ConfigChanges& changes,
-                               const settings::IntegerSetting& local, const settings::IntegerSetting& total) {
+// Checks the three limits of a tiered topic that have the same unit. The messages are Kafka's, whose tests compare them.
+ApiError check_tier_limits(const SettingValues& values, const ConfigChanges& changes,
+                           const settings::IntegerSetting& total, const settings::IntegerSetting& local,
+                           const settings::IntegerSetting& lag) {
   constexpr int64_t kLikeTotal = -2;
   // A changed default of the cluster does not prevent changes of other settings.
-  const std::string_view names[] = {local.name, total.name, settings::kRemoteStorageEnable.name,
+  const std::string_view names[] = {total.name, local.name, lag.name, settings::kRemoteStorageEnable.name,
                                     settings::kRemoteCopyDisable.name};
   if (std::ranges::none_of(names, [&](std::string_view name) { return changes.contains(name); })) return {};
-  const int64_t own = values.get(local);
+  const auto refuse = [&](const settings::IntegerSetting& setting, const std::string& rule) {
+    return ApiError{ErrorCode::invalid_config, "Invalid value " + std::to_string(values.get(setting)) +
+                                                   " for configuration " + std::string(setting.name) +
+                                                   ": Value must not " + rule};
+  };
+  const std::string total_name(total.name);
+  const std::string local_name(local.name);
   const int64_t all = values.get(total);
-  if (own == kLikeTotal || own == all) return {};
-  const std::string both = std::string(local.name) + " (" + std::to_string(own) + ") and " + std::string(total.name) +
-                           " (" + std::to_string(all) + ")";
-  if (values.get(settings::kRemoteCopyDisable)) {
-    return {ErrorCode::invalid_config,
-            "With remote.log.copy.disable=true, " + both +
-                " must be equal, because new records stay on the local disks. Set the first to -2."};
-  }
-  if (all == -1 || (own != -1 && own < all)) return {};
+  const int64_t own = values.get(local) == kLikeTotal ? all : values.get(local);
+  if (all >= 0 && own == -1)
+    return refuse(local, "be -1 as " + total_name + " value is set as " + std::to_string(all) + ".");
+  if (all >= 0 && own > all)
+    return refuse(local, "be more than " + total_name + " property value: " + std::to_string(all));
+  if (own >= 0 && values.get(lag) > own)
+    return refuse(lag, "exceed " + local_name + " (effective value: " + std::to_string(own) + ")");
+  if (own == all || !values.get(settings::kRemoteCopyDisable)) return {};
   return {ErrorCode::invalid_config,
-          "Of " + both + ", the first must not be more than the second, which limits both tiers."};
+          "When `remote.log.copy.disable` is set to true, the `" + local_name + "` and `" + total_name +
+              "` must be set to the identical value because there will be no more logs copied to the remote storage."};
 }
 
 // The messages begin as Kafka's do, because tests of applications look for them.
@@ -194,9 +201,10 @@ ApiError check_tiering(const Operation& operation, const ConfigResource& resourc
       return refuse("An attached topic has no records outside the bucket. Delete the topic instead.");
     if (!was_tiered || values.get(settings::kRemoteDeleteOnDisable)) return {};
     return refuse(
-        "It is invalid to disable remote storage without deleting remote data. To keep the data and stop uploading, "
-        "set "
-        "remote.log.copy.disable=true. To delete it, also set remote.log.delete.on.disable=true.");
+        "It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data "
+        "and turn to read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to "
+        "disable remote storage and delete all remote data, please set "
+        "`remote.storage.enable=false,remote.log.delete.on.disable=true`.");
   }
   if (!was_tiered && operation.node.get(settings::kRemoteUrl).empty()) {
     return refuse(
@@ -212,9 +220,11 @@ ApiError check_tiering(const Operation& operation, const ConfigResource& resourc
     return refuse(
         "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.");
   }
-  if (ApiError error = check_local_retention(values, changes, settings::kLocalRetentionMs, settings::kRetentionMs))
+  if (ApiError error = check_tier_limits(values, changes, settings::kRetentionBytes, settings::kLocalRetentionBytes,
+                                         settings::kRemoteCopyLagBytes))
     return error;
-  return check_local_retention(values, changes, settings::kLocalRetentionBytes, settings::kRetentionBytes);
+  return check_tier_limits(values, changes, settings::kRetentionMs, settings::kLocalRetentionMs,
+                           settings::kRemoteCopyLagMs);
 }
 
 // Updates the partitions whose durability policy changes.
