@@ -20,8 +20,8 @@ struct FormerName {
 constexpr FormerName kFormerNames[] = {
     {"zookeeper.", "there is no ZooKeeper; the quorum is configured with controller.quorum.voters"},
     {"confluent.", "it belongs to another product"},
-    {"rsm.config.", "tiered storage is not implemented; data is on local disks only"},
-    {"rlmm.config.", "tiered storage is not implemented; data is on local disks only"},
+    {"rsm.config.", "tiered storage is built in; set ottla.remote.url to a bucket"},
+    {"rlmm.config.", "the metadata log has the state of remote logs"},
     {"config.providers.", "no Java class is loaded; the ottla program resolves ${env:...} and ${file:...} itself"},
     {"producer.", "it is a client setting, not a node setting"},
     {"consumer.", "it is a client or group setting, not a node setting"},

@@ -200,7 +200,7 @@ TEST(Settings, names_that_kafka_dropped_are_refused_with_advice) {
             "\"zookeeper.connect\" is refused: there is no ZooKeeper; the quorum is configured with "
             "controller.quorum.voters");
   EXPECT_EQ(error_of(SettingScope::node, "rsm.config.bucket", "b"),
-            "\"rsm.config.bucket\" is refused: tiered storage is not implemented; data is on local disks only");
+            "\"rsm.config.bucket\" is refused: tiered storage is built in; set ottla.remote.url to a bucket");
 }
 
 TEST(Settings, errors_show_the_value_and_what_is_expected) {
