@@ -6,6 +6,13 @@
 #include "core/storage/remote/rules.h"
 
 namespace ottla {
+namespace {
+
+RemoteRound::Outcome refusal(ErrorCode error) {
+  return {.error = "the controller has refused the commit: " + std::string(error_name(error))};
+}
+
+}  // namespace
 
 RemoteRound::RemoteRound(TieringContext& context, const Replica& leader, Offset end, remote::TopicDescription topic,
                          std::function<void()> on_ended)
@@ -63,7 +70,14 @@ void RemoteRound::on_inspected(remote::InspectFolder& job) {
   if (record_->state == RemoteLogState::owned) return inspect_owned(*replica, job.root());
   if (job.root() == nullptr && record_->version() > 0) return set_halt_reason("its folder has no complete root");
   if (record_->state == RemoteLogState::attached) return adopt(job.root());
-  take_over(*replica, job.root());
+  // A deposed leader may have listed its successor's root, and would halt the partition with one that is further ahead.
+  // So a commit that changes nothing first proves that this broker still led after the listing.
+  const auto confirmed = [this, newest = job.root()](ErrorCode error) {
+    if (error != ErrorCode::none) return end(refusal(error));
+    if (const Replica* current = leader()) take_over(*current, newest);
+  };
+  context_.commit(*lifetime_, {RemoteLogChange::Kind::set_halt_reason, *record_, epoch_, record_->version()},
+                  confirmed);
 }
 
 void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& committed) {
@@ -85,7 +99,7 @@ void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& c
 }
 
 void RemoteRound::adopt(const remote::RootPtr& newest) {
-  if (newest == nullptr || newest->upload <= record_->root.upload) return set_halt_reason("");
+  if (newest == nullptr || !remote::should_adopt(*record_, newest->upload)) return set_halt_reason("");
   RemoteLog changed = *record_;
   changed.root = newest->summary();
   commit(RemoteLogChange::Kind::adopt, std::move(changed), newest);
@@ -233,8 +247,7 @@ void RemoteRound::commit(RemoteLogChange::Kind kind, RemoteLog changed, remote::
   // An adoption begins another epoch, which ends this round before it learns the outcome.
   if (root != nullptr) context_.reader.replace_root(RemoteLog(), root);
   const auto done = [this, kind, root = std::move(root)](ErrorCode error) {
-    if (error != ErrorCode::none)
-      return end({.error = "the controller has refused the commit: " + std::string(error_name(error))});
+    if (error != ErrorCode::none) return end(refusal(error));
     if (root != nullptr) context_.reader.replace_root(*record_, root);
     if (kind == RemoteLogChange::Kind::upload) return end({.own_roots = std::move(roots_)});
     end({.is_outdated = kind != RemoteLogChange::Kind::adopt});

@@ -106,6 +106,11 @@ std::optional<std::string> find_foreign_change(const RemoteLog& log, std::span<c
   return std::nullopt;
 }
 
+// The adopted root may belong to a failed upload. The owner then sweeps it, and its own may differ only in the nonce.
+bool should_adopt(const RemoteLog& log, const UploadId& newest) {
+  return newest != log.root.upload && std::pair(newest.end, newest.version) >= std::pair(log.end(), log.version());
+}
+
 int64_t take_over_version(const RemoteLog& log, std::span<const UploadId> roots) {
   int64_t highest = log.version();
   for (const UploadId& root : roots) highest = std::max(highest, root.version);

@@ -36,6 +36,9 @@ bool is_expired(const RemoteLog& log, const UploadId& upload);
 std::optional<std::string> find_foreign_change(const RemoteLog& log, std::span<const UploadId> roots,
                                                Offset local_start);
 
+// Whether an attached partition replaces its root by `newest`, the highest complete one in the folder.
+bool should_adopt(const RemoteLog& log, const UploadId& newest);
+
 // The version of the root with which a cluster takes a folder over.
 int64_t take_over_version(const RemoteLog& log, std::span<const UploadId> roots);
 

@@ -34,7 +34,8 @@ BucketResult<Job::Step> InspectFolder::find_newest() {
     OTTLA_TRY(root_, get_root(log_->folder, candidate));
     objects_cursor_ = {.after = upload_name(candidate)};
     object_count_ = 0;
-    return root_->object_count == 0 ? Step::done : Step::more;
+    // If the log start has passed an upload before its root was written, its objects are swept although the root counts.
+    return root_->object_count == 0 || root_->entries.empty() ? Step::done : Step::more;
   }
   OTTLA_TRY(const std::vector<std::string> names, list(data_folder(log_->folder), objects_cursor_));
   for (const std::string& name : names) {
