@@ -47,6 +47,12 @@ SettingDescription describe_topic_setting(const SettingValues& values, const Set
     const PartitionImage& first = topic.partitions.front();
     description.value = std::to_string(effective_min_isr(kUnsetMinIsr, first.replicas().size(), first.adding().size()));
   }
+  // A tiered topic is never compacted, even if the cluster's default says so.
+  if (setting.name == settings::kCleanupPolicy.name && description.value.value_or("").contains("compact") &&
+      !read_cleanup_policy(values).compacts) {
+    description.value = "delete";
+    description.source = ConfigSource::default_config;
+  }
   return description;
 }
 
