@@ -108,6 +108,7 @@ class RedactedMessage {
       if (field.kind == wire::Kind::structure) write_struct(*field.nested, element);
       if (field.kind == wire::Kind::int32) json_.number(wire::value_at<int32_t>(element));
       if (field.kind == wire::Kind::int64) json_.number(wire::value_at<int64_t>(element));
+      if (field.kind == wire::Kind::uuid) json_.string(wire::value_at<Uuid>(element).text());
       if (field.kind == wire::Kind::string && has_room(wire::view_at(element).count))
         json_.string(wire::value_at<wire::String>(element).view());
     }
