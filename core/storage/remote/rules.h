@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "core/foundation/base/result.h"
 #include "core/foundation/model/errors.h"
 #include "core/foundation/model/remote_log.h"
 
