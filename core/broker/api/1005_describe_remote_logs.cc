@@ -36,6 +36,7 @@ Response::Partition describe(const Services& services, const TopicImage& topic, 
   result.local_size = replica->log().size();
   result.waiting_size = status.waiting_size;
   result.problem = arena.copy(status.missing.empty() ? status.failure : status.missing);
+  result.is_source_empty = status.is_source_empty;
   return result;
 }
 

@@ -113,10 +113,13 @@ void RemoteLogTask::create_record(const Replica& replica) {
   const PartitionIndex index = replica.partition().partition;
   const Offset start = replica.local_start();
   if (is_committing_ || now() < next_commit_) return;
+  // A topic that was taken over keeps its source's place in the bucket, or an attach would miss the added partitions.
+  const RemoteLogPtr first = context_.broker.image->remote_log(replica.topic_id(), PartitionIndex(0));
+  const TopicId place = first != nullptr ? first->folder.topic : replica.topic_id();
   commit(replica, RemoteLogChange::Kind::create,
          {.topic = replica.topic_id(),
           .index = index,
-          .folder = {replica.topic_id(), index, Uuid::random(*context_.broker.entropy)},
+          .folder = {place, index, Uuid::random(*context_.broker.entropy)},
           .start = start,
           .root = {.upload = {.end = start}, .start = start, .all = {.end = start}, .oldest = {.end = start}}});
 }
@@ -239,6 +242,7 @@ void RemoteLogTask::continue_upload() {
 void RemoteLogTask::take_outcome() {
   RemoteRound::Outcome outcome = std::move(*round_->outcome());
   round_.reset();
+  is_source_empty_ = outcome.is_source_empty;
   if (!outcome.error.empty()) return context_.note_failure(round_failures_, name_, std::move(outcome.error));
   round_failures_ = {};
   const Duration interval = context_.milliseconds(settings::kRemoteTaskIntervalMs);
@@ -302,7 +306,8 @@ bool RemoteLogTask::catch_up() {
 RemoteLogTask::Status RemoteLogTask::status() const {
   constexpr Duration kStallTime = Duration::from_s(30);
   Status status{.behind_time = behind_since_ == Instant::never() ? Duration() : now() - behind_since_,
-                .missing = missing_};
+                .missing = missing_,
+                .is_source_empty = is_source_empty_};
   if (const Replica* replica = context_.replicas.find(log_); replica != nullptr && replica->ready()) {
     const Offset from = replica->remote() == nullptr ? Offset(0) : replica->remote()->upload_offset();
     status.waiting_size = remote::total_size(

@@ -24,6 +24,8 @@ class RemoteLogTask {
     std::string failure{};
     // Says which objects the latest scrub has missed.
     std::string missing{};
+    // The latest round of this attached partition has found no root to adopt.
+    bool is_source_empty = false;
   };
 
   RemoteLogTask(TieringContext& context, const Replica& leader);
@@ -87,6 +89,7 @@ class RemoteLogTask {
   // The running round began at this time, and takes everything that was waiting then.
   Instant round_began_;
   bool uploads_all_ = false;
+  bool is_source_empty_ = false;
   TaskFailures round_failures_;
   // A round is due at this time even if there is nothing to write.
   Instant next_inspection_;

@@ -99,7 +99,8 @@ void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& c
 }
 
 void RemoteRound::adopt(const remote::RootPtr& newest) {
-  if (newest == nullptr || !remote::should_adopt(*record_, newest->upload)) return set_halt_reason("");
+  if (newest == nullptr) return end({.is_source_empty = true});
+  if (!remote::should_adopt(*record_, newest->upload)) return set_halt_reason("");
   RemoteLog changed = *record_;
   changed.root = newest->summary();
   commit(RemoteLogChange::Kind::adopt, std::move(changed), newest);

@@ -25,6 +25,8 @@ class RemoteRound {
     std::optional<std::vector<UploadId>> own_roots{};
     // The record has changed under the round, so it has to be repeated.
     bool is_outdated = false;
+    // The partition is attached, and its folder has no complete root yet.
+    bool is_source_empty = false;
   };
 
   // The round uploads the leader's records up to `end`. It calls `on_ended` when it has an outcome, and must not be

@@ -36,8 +36,9 @@ struct DescribeRemoteLogsResponse {
     int64_t local_start = -1;
     int64_t log_end = -1;
     int64_t local_size = -1;
-    int64_t waiting_size = -1;  // the local bytes above remote_end
-    String problem;             // why its uploads fail, or which objects are missing
+    int64_t waiting_size = -1;     // the local bytes above remote_end
+    String problem;                // why its uploads fail, or which objects are missing
+    bool is_source_empty = false;  // it is attached, and the leader has found no root to adopt
 
     static constexpr auto fields() {
       using M = Partition;
@@ -54,7 +55,8 @@ struct DescribeRemoteLogsResponse {
                           field<&M::log_end>(),
                           field<&M::local_size>(),
                           field<&M::waiting_size>(),
-                          field<&M::problem>());
+                          field<&M::problem>(),
+                          field<&M::is_source_empty>());
     }
   };
 
