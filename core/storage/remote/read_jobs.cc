@@ -6,9 +6,10 @@
 
 namespace ottla::remote {
 
-std::span<const IndexEntry> blocks_of_request(const IndexPage& page, IndexPage::const_iterator first,
+std::span<const IndexEntry> blocks_of_request(const IndexPage& page, IndexPage::const_iterator first, Offset offset,
                                               int64_t size_max) {
   auto end = first + 1;
+  if (offset > first->start) return {first, end};
   while (end != page.end() && end->level == 0 && end->object == first->object &&
          end->position == end[-1].position + end[-1].length &&
          end->position + end->length - first->position <= size_max)
@@ -35,7 +36,7 @@ BucketResult<Job::Step> LoadBlocks::advance() {
   }
   needed_size_ = entry->length;
   if (needed_size_ > size_max_) return Step::done;
-  OTTLA_TRY(blocks_, get_blocks(log_->folder, blocks_of_request(*page_, entry, size_max_)));
+  OTTLA_TRY(blocks_, get_blocks(log_->folder, blocks_of_request(*page_, entry, offset_, size_max_)));
   return Step::done;
 }
 

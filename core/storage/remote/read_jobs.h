@@ -17,7 +17,10 @@ struct LoadedIndex {
 };
 
 // Returns the blocks that one request reads: the one at `first`, and those after it in its object while they fit.
-std::span<const IndexEntry> blocks_of_request(const IndexPage& page, IndexPage::const_iterator first, int64_t size_max);
+// An offset in the middle of the first block comes from a seek, and gets only that block. The others would delay its
+// first record, and hold memory for five seconds although nobody may want them.
+std::span<const IndexEntry> blocks_of_request(const IndexPage& page, IndexPage::const_iterator first, Offset offset,
+                                              int64_t size_max);
 
 // Reads the block that covers an offset, and some of the next ones.
 class LoadBlocks final : public BucketJob {

@@ -202,7 +202,7 @@ Reader::Load Reader::plan_load(const Source& source, Offset offset) {
   if (page == nullptr) return load;
   const auto entry = find_entry(*page, offset);
   if (entry == page->end() || entry->level > 0) return load;
-  const std::span<const IndexEntry> blocks = blocks_of_request(*page, entry, request_size());
+  const std::span<const IndexEntry> blocks = blocks_of_request(*page, entry, offset, request_size());
   load.end = blocks.back().end;
   load.size = blocks.back().position + blocks.back().length - entry->position;
   return load;
