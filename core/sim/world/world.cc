@@ -34,7 +34,9 @@ World::World(uint64_t seed, WorldOptions options)
     : options_(std::move(options)),
       prng_(seed),
       trace_(clock_, options_.trace),
-      links_(clock_, seed ^ 0x11714, trace_) {
+      links_(clock_, seed ^ 0x11714, trace_),
+      bucket_(clock_, seed ^ 0xb0c4e7) {
+  if (options_.has_bucket) options_.machine.bucket = &bucket_;
   options_.machine.trace = &trace_;
   if (options_.machine_count > 1) {
     make_cluster();

@@ -113,6 +113,7 @@ struct WorldOptions {
   int64_t link_bytes_per_second = 0;                              // between machines; 0: no limit
   std::function<void(SimMachine::Options&)> customize = nullptr;  // called with each machine's copy of `machine`
   TraceSink trace = nullptr;                                      // gets one line for each event
+  bool has_bucket = false;                                        // all machines share World::bucket()
 };
 
 class World {
@@ -130,6 +131,7 @@ class World {
   [[nodiscard]] bool is_controller(size_t index) const { return options_.controller_count == 0 || !is_broker(index); }
   static size_t index_of(BrokerId node) { return static_cast<size_t>(node.value()) - 1; }
   SimLinks& links() { return links_; }
+  SimBucket& bucket() { return bucket_; }
   [[nodiscard]] const SimTrace& trace() const { return trace_; }
   // Gives a machine of a cluster empty disks. It has no power. `recovery` is the id of the quorum's last forced
   // recovery, which a real node learns from the cluster that it joins.
@@ -177,6 +179,7 @@ class World {
   SimClock clock_;
   SimTrace trace_;
   SimLinks links_;
+  SimBucket bucket_;
   std::vector<std::unique_ptr<SimMachine>> machines_;
   uint8_t formatted_ = 0;  // data directories of the cluster
   std::set<ClientEndpoint> cut_;

@@ -16,13 +16,10 @@ SimMachine::SimMachine(SimClock& clock, uint64_t seed, Options options, SimLinks
       options_(std::move(options)),
       log_([&clock] { return clock.now(); }, 400),
       entropy_(prng_.next()),
-      jobs_(
-          clock, prng_.next(),
-          [this](JobId id, JobResult result) {
-            completed_.emplace_back(id, std::move(result));
-            wake();
-          },
-          options_.thread_count, [this] { return sync_time(); }) {
+      jobs_(clock, prng_.next(), std::bind_front(&SimMachine::on_job_ended, this), options_.thread_count,
+            [this] { return sync_time(); }),
+      bucket_jobs_(clock, seed ^ 0xb0c, std::bind_front(&SimMachine::on_job_ended, this), kUnlimited,
+                   [this] { return options_.bucket->busy_time(); }) {
   for (size_t i = 0; i < options_.disk_count; ++i) disks_.push_back(make_disk());
   if (options_.trace != nullptr && options_.trace->on()) log_.on_line = [this](std::string_view line) { trace(line); };
 }
@@ -81,6 +78,8 @@ bool SimMachine::start() {
   for (size_t i = 1; i < disks_.size(); ++i) directories += ",sim-" + std::to_string(i);
   set("log.dirs", directories);
   set("listeners", "PLAINTEXT://127.0.0.1:" + std::to_string(options_.port));
+  if (options_.bucket != nullptr && !options_.settings.contains("ottla.remote.url"))
+    set("ottla.remote.url", "s3://sim");
   for (const auto& [name, value] : options_.settings) set(name, value);
   const SettingReport report = load_settings(*settings_, properties);
   start_error_.clear();
@@ -99,6 +98,9 @@ bool SimMachine::start() {
   options.files_open_max = options_.files_open_max;
   options.schema_parser = &toy_parser();
   options.make_interceptor = options_.make_interceptor;
+  options.bucket = options_.bucket;
+  options.remote_layout = options_.remote_layout;
+  options.memory = options_.memory;
   options.boot_id = "boot " + std::to_string(boots_);
   if (cluster_.has_value()) cluster_->configure(options);
   has_power_ = true;
@@ -235,6 +237,7 @@ void SimMachine::registry_request(HttpRequest request, HttpCallback callback) {
 // The process ends. Bytes that it had handed to the network may still arrive.
 void SimMachine::end_process() {
   jobs_.drop_all();
+  bucket_jobs_.drop_all();
   job_ids_.clear();
   completed_.clear();
   effects_.clear();
@@ -282,6 +285,11 @@ bool SimMachine::drop_connections_with_slices() {
   return has_dropped;
 }
 
+void SimMachine::on_job_ended(JobId id, JobResult result) {
+  completed_.emplace_back(id, std::move(result));
+  wake();
+}
+
 void SimMachine::wake() {
   if (turn_event_ || broker_ == nullptr) return;
   const Duration delay = Duration::from_ns(prng_.between(options_.turn_delay_min.ns(), options_.turn_delay_max.ns()));
@@ -295,7 +303,7 @@ void SimMachine::reschedule_turn() {
 }
 
 bool SimMachine::is_idle() const {
-  return jobs_.running_count() == 0 && completed_.empty() && !turn_event_.has_value() &&
+  return jobs_.running_count() + bucket_jobs_.running_count() == 0 && completed_.empty() && !turn_event_.has_value() &&
          std::ranges::all_of(connections_, [](const auto& entry) { return entry.second.outputs.empty(); });
 }
 
@@ -371,7 +379,7 @@ void SimMachine::run_broker() {
   for (auto& event : std::exchange(events_, {})) event(*broker_);
   deliver_bytes();
   for (auto& [ours, result] : std::exchange(completed_, {})) {
-    const auto theirs = job_ids_.extract(ours);
+    const auto theirs = job_ids_.extract({result->uses_bucket(), ours});
     OTTLA_ASSERT(!theirs.empty());
     broker_->completed(theirs.mapped(), std::move(result));
   }
@@ -428,7 +436,10 @@ void SimMachine::take_effects() {
     clock_.after(Duration(), [callback = std::move(call.mapped()), sent = std::move(response)] { callback(sent); });
   }
   for (PeerEnvelope& envelope : effects_.messages) links_->send(options_.node, std::move(envelope));
-  for (auto& [theirs, job] : effects_.jobs) job_ids_.emplace(jobs_.start(std::move(job)), theirs);
+  for (auto& [theirs, job] : effects_.jobs) {
+    const bool uses_bucket = job->uses_bucket();
+    job_ids_[{uses_bucket, (uses_bucket ? bucket_jobs_ : jobs_).start(std::move(job))}] = theirs;
+  }
   effects_.clear();
   std::vector<ConnectionId> finished;
   for (auto& [id, connection] : connections_) {

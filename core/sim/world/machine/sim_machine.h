@@ -29,6 +29,7 @@
 #include "core/broker/cluster_search.h"
 #include "core/sim/disk_image.h"
 #include "core/sim/seeded_entropy.h"
+#include "core/sim/sim_bucket.h"
 #include "core/sim/sim_disk.h"
 #include "core/sim/sim_jobs.h"
 #include "core/sim/sim_log.h"
@@ -82,6 +83,10 @@ class SimMachine {
     Duration turn_delay_max = Duration::from_us(50);
     const SimTrace* trace = nullptr;  // outlives the machine
     decltype(BrokerOptions::make_interceptor) make_interceptor = nullptr;
+    // The bucket for tiered topics must outlive the machine. Without one the node has no ottla.remote.url.
+    SimBucket* bucket = nullptr;
+    remote::Layout remote_layout{};
+    MemoryBudget memory{};
   };
 
   // What a call to a disk adds to the work of a turn, in the units of turn_budget.h. A sync also adds its price.
@@ -140,6 +145,8 @@ class SimMachine {
   std::vector<DiskImage> copy_disks();
   SimLog& log() { return log_; }
   SimJobs& jobs() { return jobs_; }
+  // The jobs that wait for the bucket have threads of their own.
+  SimJobs& bucket_jobs() { return bucket_jobs_; }
   SimWallClock& wall_clock() { return wall_; }
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] uint64_t turn_count() const { return turns_; }
@@ -179,6 +186,7 @@ class SimMachine {
   // These functions return the simulated cost of all syncs so far, and of all disk calls so far.
   [[nodiscard]] Duration sync_time() const;
   [[nodiscard]] int64_t disk_work() const;
+  void on_job_ended(JobId id, JobResult result);
   void wake();
   void reschedule_turn();
   void turn();
@@ -204,13 +212,15 @@ class SimMachine {
   SeededEntropy entropy_;
   std::unique_ptr<SettingValues> settings_;
   SimJobs jobs_;
+  SimJobs bucket_jobs_;
   std::unique_ptr<Broker> broker_;
   Effects effects_;
   std::map<ConnectionId, Connection> connections_;
   std::map<HttpCallId, HttpCallback> http_calls_;
   std::vector<std::function<void(Broker&)>> events_;
   std::vector<std::pair<JobId, JobResult>> completed_;
-  std::map<JobId, JobId> job_ids_;  // from our ids to the broker's
+  // This maps our ids to the broker's. Each pool of threads counts by itself, so the key has Job::uses_bucket().
+  std::map<std::pair<bool, JobId>, JobId> job_ids_;
   std::optional<EventId> turn_event_;
   EventId timer_{};
   EventId rest_check_{};
