@@ -143,7 +143,7 @@ class Metrics {
 
   // In apis_, Kafka's APIs come first and Ottla's own follow.
   static constexpr size_t kKafkaApisMax = 127;
-  static constexpr size_t kOttlaApisMax = 5;
+  static constexpr size_t kOttlaApisMax = 9;
   static size_t index_of(int16_t key);
 
   std::array<ApiMetrics, kKafkaApisMax + kOttlaApisMax> apis_{};
