@@ -158,6 +158,8 @@ ottla_module(cluster/transport/net
 ottla_module(cluster/transport/http
   USES core/foundation/{base,model,json,http,os} core/client cluster/transport/net
   LINKS ottla_llhttp)
+ottla_module(cluster/transport/bucket
+  USES core/foundation/{base,model,json,http,io,os} cluster/transport/{net,http})
 ottla_module(cluster/transport/rpc
   USES core/foundation/{base,model,http,io,os} core/metadata core/broker/{peers,connection} core/broker
        cluster/transport/net
@@ -178,7 +180,7 @@ ottla_module(cluster/clients/records
   TEST_USES core/broker cluster/server/{node,embedded})
 ottla_module(cluster/clients/mirror
   USES core/foundation/{base,model,json,http,io,os} core/protocol/{wire,record} core/metadata core/access
-       core/coordinators/registry core/client cluster/transport/{net,http} cluster/clients/admin
+       core/coordinators/registry core/client cluster/transport/{net,http,bucket} cluster/clients/admin
   TEST_USES core/storage/log core/replication/replica core/broker core/sim core/sim/world)
 
 # The server
@@ -188,17 +190,17 @@ ottla_module(cluster/server/console
   LINKS ottla_re2)
 ottla_module(cluster/server/node
   USES core/foundation/{base,model,json,http,io,os} core/metadata core/access core/coordinators/registry core/client
-       core/broker/{runtime,control,security} core/broker cluster/transport/{net,http,rpc} cluster/schema
+       core/broker/{runtime,control,security} core/broker cluster/transport/{net,http,bucket,rpc} cluster/schema
        cluster/server/console
   LINKS spdlog::spdlog nlohmann_json::nlohmann_json ottla_re2
   TEST_USES core/protocol/wire core/sim core/sim/world cluster/server/faults)
 ottla_module(cluster/server/faults
-  USES core/foundation/{base,model,json,http,os} core/protocol/wire core/metadata core/replication/replica
+  USES core/foundation/{base,model,json,http,io,os} core/protocol/wire core/metadata core/replication/replica
        core/coordinators/registry core/client core/broker/{connection,partitions,shares,api} core/broker
        cluster/transport/net cluster/clients/admin cluster/server/{console,node}
   TEST_USES cluster/transport/http cluster/server/embedded)
 ottla_module(cluster/server/embedded
-  USES core/foundation/{base,model,json,io,os} cluster/transport/net cluster/clients/admin
+  USES core/foundation/{base,model,json,io,os} cluster/transport/{net,bucket} cluster/clients/admin
        cluster/server/{console,node,faults}
   TEST_USES core/client)
 

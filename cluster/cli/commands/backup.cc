@@ -34,7 +34,7 @@ struct ArchiveOptions : CopyCommandOptions {
 };
 
 mirror::Archive open_archive(CopyHost& host, const ArchiveOptions& options, bool creates) {
-  return {host, mirror::open_bucket(options.archive, creates, host.cancellation())};
+  return {host, mirror::open_archive_bucket(options.archive, creates)};
 }
 
 mirror::RestoreOptions restore_options(const ArchiveOptions& options) {

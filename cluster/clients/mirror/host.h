@@ -5,6 +5,7 @@
 // refers to its state: it polls its futures and requests. So it can be ended by an exception at any wait.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -63,6 +64,9 @@ class Host {
   // Calls `work` on another thread after the delay, and then `done` in run_until().
   virtual void start(Duration delay, std::function<void()> work, std::function<void()> done) = 0;
 
+  // The host sets this when it ends. A blocking call must then end soon, because the host waits for it.
+  [[nodiscard]] const std::atomic<bool>& is_closing() const { return is_closing_; }
+
   // Sentences for the user. A warning is about something that is not copied, or may not be.
   virtual void tell(const std::string& text) = 0;
   virtual void warn(const std::string& text) = 0;
@@ -99,6 +103,9 @@ class Host {
     start(delay, run, [outcome, result] { result->complete(*outcome); });
     return Future<T>(result);
   }
+
+ protected:
+  std::atomic<bool> is_closing_ = false;
 };
 
 }  // namespace ottla::mirror

@@ -52,7 +52,6 @@ class ProcessHost : public Host {
   void sleep_until(Instant deadline);
 
   const std::function<bool()> is_interrupted_;
-  std::atomic<bool> is_closing_ = false;
   std::optional<os::Wakeup> wakeup_ = os::Wakeup::open();
   PosixEntropy entropy_;
   std::list<Call> calls_;

@@ -17,8 +17,10 @@
 #include "cluster/server/node/log_line.h"
 #include "cluster/server/node/node_console.h"
 #include "cluster/server/node/security/security_setup.h"
+#include "cluster/transport/bucket/open_bucket.h"
 #include "cluster/transport/net/job_threads.h"
 #include "core/foundation/model/handles/node.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limits/jobs.h"
 #include "core/foundation/model/limits/local_clusters.h"
 #include "core/foundation/model/settings/rules.h"
@@ -105,6 +107,16 @@ Result<SettingValues, ClusterError> read_settings(const ClusterOptions& options,
 IoResult<std::unique_ptr<Disk>> open_without_syncs(const std::string& directory) {
   OTTLA_TRY(std::unique_ptr<Disk> disk, PosixDisk::open_or_create(directory, PosixDisk::SyncMode::disabled));
   return disk;
+}
+
+// A node never creates this directory, because a missing one may be a file system that is not mounted. Tests and
+// notebooks expect it to be created like their data directory.
+Result<void, ClusterError> create_bucket_directory(const SettingValues& settings) {
+  const auto url = BucketUrl::parse(settings.get(settings::kRemoteUrl));
+  if (!url.ok() || url->directory.empty()) return {};
+  const auto made = PosixDisk::open_or_create(url->directory);
+  if (made.ok()) return {};
+  return Failure(ClusterError{ErrorCode::bad_setting, "ottla.remote.url: " + describe(made.error(), url->directory)});
 }
 
 std::string absolute(std::string_view path) {
@@ -289,6 +301,7 @@ Result<std::unique_ptr<EmbeddedCluster>, ClusterError> EmbeddedCluster::open(con
 
 Result<void, ClusterError> EmbeddedCluster::start() {
   OTTLA_TRY_DONE(components_->choose_directory());
+  OTTLA_TRY_DONE(create_bucket_directory(components_->settings));
   if (SecuritySetup::is_enabled(components_->settings)) OTTLA_TRY_DONE(components_->make_secure());
   SettingList directories = components_->settings.get(settings::kLogDirs);
   data_directory_ = absolute(directories.next().value_or(""));

@@ -5,8 +5,8 @@ namespace ottla::faults {
 const std::vector<Subject>& all_subjects() {
   // It is never destroyed, because a thread may run an operation while the process exits.
   static const auto* const subjects =
-      new std::vector<Subject>{request_faults(), node_faults(), port_faults(),  leader_faults(), group_faults(),
-                               disk_faults(),    time_faults(), chaos_faults(), healing()};
+      new std::vector<Subject>{request_faults(), node_faults(),   port_faults(), leader_faults(), group_faults(),
+                               disk_faults(),    bucket_faults(), time_faults(), chaos_faults(),  healing()};
   return *subjects;
 }
 

@@ -56,6 +56,7 @@ Subject port_faults();
 Subject leader_faults();
 Subject group_faults();
 Subject disk_faults();
+Subject bucket_faults();
 Subject time_faults();
 Subject chaos_faults();
 Subject healing();

@@ -1,6 +1,7 @@
 #include "cluster/server/node/node.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "cluster/schema/codec.h"
@@ -16,6 +17,7 @@
 #include "cluster/server/node/registry_port.h"
 #include "cluster/server/node/security/certificate_reloader.h"
 #include "cluster/server/node/security/security_setup.h"
+#include "cluster/transport/bucket/open_bucket.h"
 #include "cluster/transport/net/host.h"
 #include "cluster/transport/net/socket.h"
 #include "core/broker/control/feature_check.h"
@@ -23,6 +25,7 @@
 #include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/handles/replicas.h"
 #include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/settings/rules.h"
 #include "core/foundation/model/settings_load.h"
 #include "core/foundation/os/boot_id.h"
@@ -105,6 +108,9 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
     return Failure(StartError{"the settings name other nodes, and an embedded cluster cannot reach any",
                               ErrorCode::unsupported_setting});
   }
+  const bool has_bucket = !settings.get(settings::kRemoteUrl).empty();
+  const DescriptorBudget descriptors = DescriptorBudget::of_this_process(options.nodes_in_process, has_bucket);
+  if (has_bucket) OTTLA_TRY_DONE(open_remote_storage(options, descriptors.bucket_calls_max));
   // The ports come first: if another node already runs with these settings, its directories stay untouched.
   OTTLA_TRY(std::vector<BoundListener> clients, bind_listeners(settings, client_endpoints(settings), *options.sink));
   std::vector<BoundListener> controllers;
@@ -135,7 +141,7 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   broker.entropy = options.entropy;
   broker.ephemeral = options.ephemeral;
   broker.time_advances = options.time_advances;
-  const DescriptorBudget descriptors = DescriptorBudget::of_this_process(options.nodes_in_process);
+  broker.bucket = bucket_.get();
   broker.files_open_max = descriptors.files_max;
   broker.memory = memory_budget(settings, options.nodes_in_process);
   broker.boot_id = boot_id();
@@ -216,6 +222,7 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   awaits_ca_keys_ = options.awaits_ca_keys;
   handler_ = std::make_unique<BrokerHandler>(*broker_, settings, options.sync_delay);
   host_ = std::make_unique<Host>(loop, *handler_, *options.threads, &settings, *options.sink);
+  if (has_bucket) host_->use_bucket_threads(*bucket_threads_);
   if (options.network_threads != nullptr) host_->use_network_threads(*options.network_threads);
   for (const BoundListener& client : clients) {
     if (!client.keys.jwks) continue;
@@ -256,6 +263,23 @@ Result<void, StartError> Node::open(Loop& loop, const NodeOptions& options) {
   if (!clients.empty())
     first_client_listener_ = {clients.front().endpoint, clients.front().keys.tls, http_host_names(options, clients)};
   listen(settings, std::move(clients), std::move(controllers));
+  return {};
+}
+
+Result<void, StartError> Node::open_remote_storage(const NodeOptions& options, size_t calls_max) {
+  const auto refuse = [](const std::string& why) {
+    return Failure(StartError{"ottla.remote.url: " + why, ErrorCode::bad_setting});
+  };
+  const auto url = BucketUrl::parse(options.settings->get(settings::kRemoteUrl));
+  if (!url.ok()) return refuse(url.error());
+  auto opened = open_bucket(*url, calls_max);
+  if (!opened.ok()) return refuse(opened.error());
+  bucket_ = options.wrap_bucket ? options.wrap_bucket(std::move(*opened)) : std::move(*opened);
+  try {
+    bucket_threads_ = std::make_unique<JobThreads>(1, calls_max);
+  } catch (const std::system_error& error) {
+    return Failure(StartError{std::string("cannot start a thread: ") + error.what(), ErrorCode::out_of_resources});
+  }
   return {};
 }
 

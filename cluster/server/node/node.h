@@ -73,6 +73,8 @@ struct NodeOptions {
   bool ephemeral = false;                       // as in BrokerOptions
   const TimeAdvances* time_advances = nullptr;  // only in a test cluster
   const Duration* sync_delay = nullptr;         // only in a test cluster (delayed_syncs.h)
+  // A test cluster uses this to put its faults between the node and its bucket.
+  std::function<std::unique_ptr<Bucket>(std::unique_ptr<Bucket>)> wrap_bucket = nullptr;
   // To other nodes. Without links no node can join this one, and it joins none.
   Links* links = nullptr;
   const SharedCluster* cluster = nullptr;    // null: the settings name the other nodes
@@ -171,6 +173,7 @@ class Node {
   Result<void, StartError> open_monitoring_port(Loop& loop, const NodeOptions& options,
                                                 const std::vector<BoundListener>& clients,
                                                 const std::vector<BoundListener>& controllers);
+  Result<void, StartError> open_remote_storage(const NodeOptions& options, size_t calls_max);
   void use_directory(SettingValues& settings, LockedDirectory own);
   void listen(const SettingValues& settings, std::vector<BoundListener> clients,
               std::vector<BoundListener> controllers);
@@ -179,6 +182,9 @@ class Node {
 
   // Each member may use those above it, and is destroyed before them.
   std::vector<std::unique_ptr<Disk>> disks_;
+  // These two are null without ottla.remote.url.
+  std::unique_ptr<Bucket> bucket_;
+  std::unique_ptr<JobThreads> bucket_threads_;
   std::unique_ptr<Broker> broker_;
   std::unique_ptr<BrokerHandler> handler_;
   std::unique_ptr<Host> host_;

@@ -10,10 +10,13 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
+#include <future>
+#include <system_error>
 #include <utility>
 
 #include "cluster/transport/http/parser.h"
 #include "cluster/transport/net/socket.h"
+#include "cluster/transport/net/thread.h"
 #include "cluster/transport/net/tls.h"
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/base/base64.h"
@@ -81,8 +84,8 @@ bool is_exempt(const HttpUrl& server, std::string entry) {
 }
 
 // Nothing if a part of the request could be taken for the end of its line. A proxy sees it only if there is no TLS.
-std::optional<std::string> request_bytes(const HttpUrl& url, const std::optional<HttpUrl>& proxy,
-                                         const HttpRequest& request) {
+std::optional<std::string> request_head(const HttpUrl& url, const std::optional<HttpUrl>& proxy,
+                                        const HttpRequest& request, size_t body_size) {
   if (request.method.empty() || !is_visible_ascii(request.method)) return std::nullopt;
   if (!request.target.starts_with('/') || !is_visible_ascii(request.target)) return std::nullopt;
   const bool is_for_proxy = proxy && !url.is_tls;
@@ -96,9 +99,9 @@ std::optional<std::string> request_bytes(const HttpUrl& url, const std::optional
     text += header.name + ": " + header.value + "\r\n";
   }
   if (url.user && !has_authorization) text += "Authorization: " + basic_authorization(*url.user, url.password) + "\r\n";
-  if (!request.body.empty() || request.method == "POST" || request.method == "PUT")
-    text += "Content-Length: " + std::to_string(request.body.size()) + "\r\n";
-  return std::move(text) + "\r\n" + request.body;
+  if (body_size != 0 || request.method == "POST" || request.method == "PUT")
+    text += "Content-Length: " + std::to_string(body_size) + "\r\n";
+  return std::move(text) + "\r\n";
 }
 
 }  // namespace
@@ -188,6 +191,7 @@ class HttpClient::Connection {
   struct Limit {
     Instant deadline;
     std::function<bool()> is_cancelled;
+    std::optional<Duration> silence_max;
   };
 
   // A forked child must not end the parent's TLS session, so it leaks its copy.
@@ -197,9 +201,8 @@ class HttpClient::Connection {
 
   Result<void, HttpError> open(const HttpUrl& url, const std::optional<HttpUrl>& proxy, const TlsClient* tls,
                                const Limit& limit) {
-    const auto address = proxy ? look_up(proxy->host, proxy->port) : look_up(url.host, url.port);
-    if (!address.ok()) return Failure(HttpError{Kind::unreachable, address.error().text});
-    auto socket = connect_to(*address, kKeepaliveTimeout);
+    OTTLA_TRY(const SocketAddress address, find_address(proxy ? *proxy : url, limit));
+    auto socket = connect_to(address, kKeepaliveTimeout);
     int code = socket.ok() ? 0 : socket.error();
     if (socket.ok()) {
       socket_ = std::move(*socket);
@@ -224,12 +227,15 @@ class HttpClient::Connection {
     return process_ == ::getpid() && ::poll(&events, 1, 0) == 0;
   }
 
-  Result<HttpResponse, HttpError> exchange(std::string_view request, HttpParser& parser, const Limit& limit) {
+  Result<HttpResponse, HttpError> exchange(std::string_view request, std::string_view rest, HttpParser& parser,
+                                           const Limit& limit) {
     has_response_begun = is_reusable = false;
     while (!request.empty()) {
       const TlsSession::Transfer sent = write(request);
       if (is_end(sent.outcome)) break;  // the server may have responded before it closed
       request.remove_prefix(sent.size);
+      if (request.empty()) std::swap(request, rest);
+      if (!request.empty()) OTTLA_TRY_DONE(check(limit));
       if (sent.outcome != Outcome::done)
         OTTLA_TRY_DONE(wait(sent.outcome == Outcome::wants_read ? POLLIN : POLLOUT, limit));
     }
@@ -251,12 +257,30 @@ class HttpClient::Connection {
   static constexpr Duration kKeepaliveTimeout = Duration::from_s(10);
   static constexpr int64_t kCancelCheckMs = 100;
 
+  // The system's resolver cannot be interrupted, and takes many seconds if its servers are out of reach. So it gets a
+  // thread, which is left behind when the call ends first.
+  static Result<SocketAddress, HttpError> find_address(const HttpUrl& url, const Limit& limit) {
+    const auto task = std::make_shared<std::packaged_task<Result<SocketAddress, NetError>()>>(
+        [host = url.host, port = url.port] { return look_up(host, port); });
+    auto found = task->get_future();
+    try {
+      is_ip_address(url.host) || is_loopback(url.host) ? (*task)() : Thread([task] { (*task)(); }).detach();
+    } catch (const std::system_error&) {
+      (*task)();
+    }
+    while (found.wait_for(std::chrono::milliseconds(kCancelCheckMs)) != std::future_status::ready)
+      OTTLA_TRY_DONE(check(limit));
+    const auto address = found.get();
+    if (!address.ok()) return Failure(HttpError{Kind::unreachable, address.error().text});
+    return *address;
+  }
+
   Result<void, HttpError> open_tunnel(const HttpUrl& url, const HttpUrl& proxy, const Limit& limit) {
     const std::string target = address_text(url.host, url.port);
     HttpParser parser(HttpParser::Kind::response_to_head, limits::kMiB);
     const auto response =
         exchange("CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n" + proxy_authorization(proxy) + "\r\n",
-                 parser, limit);
+                 "", parser, limit);
     if (!response.ok()) return Failure(HttpError{Kind::unreachable, response.error().text});
     if (response->status / 100 == 2) return {};
     return Failure(HttpError{response->status < 500 ? Kind::rejected : Kind::unreachable,
@@ -282,7 +306,7 @@ class HttpClient::Connection {
   // Returns whether the connection is open, and nothing has come after the response.
   Result<bool, HttpError> receive(HttpParser& parser, const Limit& limit) {
     using State = HttpParser::State;
-    uint8_t buffer[16 * limits::kKiB];
+    uint8_t buffer[64 * limits::kKiB];
     while (true) {
       const TlsSession::Transfer got = read(buffer);
       if (got.outcome == Outcome::ended && parser.finish() == State::complete) return false;
@@ -308,18 +332,20 @@ class HttpClient::Connection {
     return {tls_ != nullptr && tls_->is_rejected() ? Kind::rejected : kind, std::move(what)};
   }
 
-  static Result<void, HttpError> check(const Limit& limit) {
+  static Result<void, HttpError> check(const Limit& limit, Instant silence_end = Instant::never()) {
     if (limit.is_cancelled()) return Failure(HttpError{Kind::cancelled, "the request was cancelled"});
-    if (monotonic_now() >= limit.deadline) return Failure(HttpError{Kind::timed_out, "it did not respond in time"});
+    if (monotonic_now() >= std::min(limit.deadline, silence_end))
+      return Failure(HttpError{Kind::timed_out, "it did not respond in time"});
     return {};
   }
 
   Result<void, HttpError> wait(short wanted, const Limit& limit) const {
     pollfd events{socket_.number(), wanted, 0};
+    const Instant silence_end = limit.silence_max ? monotonic_now() + *limit.silence_max : Instant::never();
     while (true) {
       const int64_t left_ms = std::clamp<int64_t>((limit.deadline - monotonic_now()).ms() + 1, 0, kCancelCheckMs);
       if (::poll(&events, 1, static_cast<int>(left_ms)) > 0) return {};
-      OTTLA_TRY_DONE(check(limit));
+      OTTLA_TRY_DONE(check(limit, silence_end));
     }
   }
 
@@ -328,7 +354,7 @@ class HttpClient::Connection {
   std::unique_ptr<TlsSession> tls_;  // null: plain text
 };
 
-HttpClient::HttpClient(Options options) : options_(std::move(options)) {
+HttpClient::HttpClient(Options options) : options_(std::move(options)), kept_(options_.kept_max) {
   if (options_.may_use_proxy) {
     const auto proxy = find_proxy(options_.url);
     proxy.ok() ? void(proxy_ = *proxy) : void(setup_error_ = proxy.error());
@@ -357,8 +383,8 @@ void HttpClient::keep(std::unique_ptr<Connection> connection) {
   }
 }
 
-Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Duration limit, bool is_repeatable,
-                                                 const std::function<bool()>& is_cancelled) {
+Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, std::string_view body, Duration limit,
+                                                 bool is_repeatable, const std::function<bool()>& is_cancelled) {
   using Kind = HttpError::Kind;
   const auto fail = [this](HttpError error) {
     error.text = options_.url.text() + (proxy_ ? " via the proxy " + proxy_->text() : "") + ": " + error.text;
@@ -366,11 +392,14 @@ Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Dur
   };
   if (is_cancelled_) return fail({Kind::cancelled, "the request was cancelled"});
   if (!setup_error_.empty()) return fail({Kind::rejected, setup_error_});
-  const std::optional<std::string> bytes = request_bytes(options_.url, proxy_, request);
+  std::optional<std::string> bytes = request_head(options_.url, proxy_, request, body.size());
   if (!bytes) return fail({Kind::malformed, "the target or a header of the request has a character that HTTP forbids"});
+  // A small body shares its packet with the head.
+  if (body.size() <= 16 * limits::kKiB) bytes->append(std::exchange(body, {}));
   constexpr Duration kLimitMax = Duration::from_s(365 * 24 * 3600);  // the sum must not overflow
   const Connection::Limit bound{monotonic_now() + std::min(limit, kLimitMax),
-                                [&] { return is_cancelled_ || (is_cancelled && is_cancelled()); }};
+                                [&] { return is_cancelled_ || (is_cancelled && is_cancelled()); },
+                                options_.silence_max};
   const auto kind = request.method == "HEAD" ? HttpParser::Kind::response_to_head : HttpParser::Kind::response;
 
   for (std::unique_ptr<Connection> connection = take_kept();; connection.reset()) {
@@ -381,7 +410,7 @@ Result<HttpResponse, HttpError> HttpClient::send(const HttpRequest& request, Dur
         return fail(std::move(opened).error());
     }
     HttpParser parser(kind, options_.response_size_max);
-    auto response = connection->exchange(*bytes, parser, bound);
+    auto response = connection->exchange(*bytes, body, parser, bound);
     if (response.ok()) {
       if (connection->is_reusable) keep(std::move(connection));
       return response;

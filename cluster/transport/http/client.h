@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/foundation/base/result.h"
 #include "core/foundation/base/time.h"
@@ -71,6 +72,10 @@ class HttpClient {
     std::shared_ptr<TlsClient> tls{};  // for https; null: trusts the CAs that the system trusts
     size_t response_size_max = limits::kHttpResponseSizeMax;
     bool may_use_proxy = false;  // see find_proxy()
+    // The client keeps this many idle connections.
+    size_t kept_max = 4;
+    // A call times out early if no byte has moved for this long.
+    std::optional<Duration> silence_max{};
   };
   explicit HttpClient(Options options);
   ~HttpClient();
@@ -85,18 +90,21 @@ class HttpClient {
   // A kept connection that the server has closed is replaced before the request. If it breaks before the first byte
   // of the response, a GET is sent once more, and so is any request with `is_repeatable`.
   //
-  // `limit` covers everything but the lookup of a host's name. `is_cancelled` is called in this thread while it waits:
+  // `limit` covers everything. `is_cancelled` is called in this thread while it waits:
   // after each signal, and ten times a second.
   Result<HttpResponse, HttpError> send(const HttpRequest& request, Duration limit, bool is_repeatable = false,
-                                       const std::function<bool()>& is_cancelled = nullptr);
+                                       const std::function<bool()>& is_cancelled = nullptr) {
+    return send(request, request.body, limit, is_repeatable, is_cancelled);
+  }
+  // Sends `body` in place of the request's own, without copying a large one.
+  Result<HttpResponse, HttpError> send(const HttpRequest& request, std::string_view body, Duration limit,
+                                       bool is_repeatable, const std::function<bool()>& is_cancelled);
   // Ends the calls that wait within a tenth of a second, and refuses all later ones.
   void cancel() { is_cancelled_ = true; }
   [[nodiscard]] const HttpUrl& url() const { return options_.url; }
 
  private:
   class Connection;
-  // Slots without a lock, which a fork could leave locked.
-  static constexpr size_t kKeptMax = 4;
 
   std::unique_ptr<Connection> take_kept();
   void keep(std::unique_ptr<Connection> connection);
@@ -104,7 +112,8 @@ class HttpClient {
   Options options_;
   std::optional<HttpUrl> proxy_;
   std::string setup_error_;
-  std::atomic<Connection*> kept_[kKeptMax] = {};
+  // The slots have no lock, which a fork could leave locked.
+  std::vector<std::atomic<Connection*>> kept_;
   std::atomic<bool> is_cancelled_ = false;
 };
 

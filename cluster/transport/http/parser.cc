@@ -183,6 +183,8 @@ bool HttpParser::check_head() {
   }
   if (length_count > 1) return fail(400, "there is more than one Content-Length or Transfer-Encoding");
   if (kind_ != Kind::response_to_head && llhttp_->content_length > body_size_max_) return fail_for_body_size();
+  // A server does not reserve, because a client could make it hold memory without sending anything.
+  if (kind_ == Kind::response) message_.body.reserve(llhttp_->content_length);
   keeps_alive_ = llhttp_should_keep_alive(llhttp_.get()) != 0;
   return true;
 }

@@ -33,6 +33,10 @@ Host::~Host() {
   loop_.remove_handler(*this);
 }
 
+void Host::use_bucket_threads(JobThreads& threads) {
+  bucket_submitter_.emplace(threads, [this] { loop_.wake(); });
+}
+
 void Host::listen(ListenerId id, std::string name, FileDescriptor socket, const SocketOptions& options,
                   ListenerSecurity security) {
   listener_names_.emplace(id.value(), name);
@@ -59,7 +63,7 @@ HostStats Host::counts() const {
 bool Host::wants_turn() const {
   if (paused_) return false;
   return turn_requested_ || !scheduled_.empty() || !handshaking_.empty() || submitter_.any_finished() ||
-         (peers_ != nullptr && peers_->has_events());
+         (bucket_submitter_ && bucket_submitter_->any_finished()) || (peers_ != nullptr && peers_->has_events());
 }
 
 Instant Host::next_deadline() const {
@@ -77,7 +81,8 @@ void Host::turn(Instant now) {
   ++counts_.turns;
   turn_requested_ = false;
   handler_.tick(now, wall_now());
-  finish_jobs();
+  finish_jobs(submitter_);
+  if (bucket_submitter_) finish_jobs(*bucket_submitter_);
   if (peers_ != nullptr) peers_->deliver_events();
   close_expired(now);
   for (const auto& listener : listeners_) accept_clients(*listener, now);
@@ -98,8 +103,8 @@ void Host::turn(Instant now) {
   handler_.turn_ended(monotonic_now());
 }
 
-void Host::finish_jobs() {
-  submitter_.take_finished(finished_);
+void Host::finish_jobs(JobThreads::Submitter& submitter) {
+  submitter.take_finished(finished_);
   for (auto& [id, result] : finished_) handler_.completed(id, std::move(result));
   finished_.clear();
 }
@@ -370,7 +375,10 @@ bool Host::send_to(ClientSocket& connection) {
 }
 
 void Host::apply_effects(Instant now) {
-  for (auto& [id, job] : effects_.jobs) submitter_.start(id, std::move(job));
+  for (auto& [id, job] : effects_.jobs) {
+    JobThreads::Submitter& submitter = bucket_submitter_ && job->uses_bucket() ? *bucket_submitter_ : submitter_;
+    submitter.start(id, std::move(job));
+  }
   for (Output& output : effects_.outputs) {
     ClientSocket* connection = find(output.connection);
     if (connection == nullptr) continue;

@@ -15,6 +15,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -67,6 +68,8 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void connect_peers(PeerTransport& peers) { peers_ = &peers; }
   // From now on, busy TLS connections may move to these threads. They must outlive the host.
   void use_network_threads(NetworkThreads& threads) { network_threads_ = &threads; }
+  // From now on, the jobs that use a bucket run on these threads. They must outlive the host.
+  void use_bucket_threads(JobThreads& threads);
 
   // Gives the handler a turn soon. Call it after a call to the handler between turns.
   void request_turn() { turn_requested_ = true; }
@@ -112,7 +115,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void schedule(ClientSocket& connection);
   void run_handshakes();
   void drop(ClientSocket& connection);
-  void finish_jobs();
+  void finish_jobs(JobThreads::Submitter& submitter);
   void accept_clients(Listener& listener, Instant now);
   void open(Listener& listener, AcceptedSocket accepted, Instant now, bool is_over_quota);
   void serve(ClientSocket& connection);
@@ -133,6 +136,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   NetworkThreads* network_threads_ = nullptr;
   ConnectionQuotas quotas_;
   JobThreads::Submitter submitter_;
+  std::optional<JobThreads::Submitter> bucket_submitter_;
   JobThreads::Submitter::Finished finished_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::unordered_map<uint32_t, std::string> listener_names_;  // also of listeners that are closed

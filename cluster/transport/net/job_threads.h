@@ -6,10 +6,11 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstddef>
-
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -26,10 +27,14 @@ class JobThreads {
   class Submitter;
 
   // Throws std::system_error when the system has no more threads.
-  explicit JobThreads(size_t count);
+  explicit JobThreads(size_t count) : JobThreads(count, count) {}
+  // The threads beyond `count_min` are made when jobs wait for them, and end when they have been idle for `idle_max`.
+  JobThreads(size_t count_min, size_t count_max, std::chrono::milliseconds idle_max = std::chrono::seconds(30));
   ~JobThreads();  // call it when every submitter is destroyed
   JobThreads(const JobThreads&) = delete;
   JobThreads& operator=(const JobThreads&) = delete;
+
+  [[nodiscard]] size_t count();
 
  private:
   struct Entry {
@@ -39,15 +44,23 @@ class JobThreads {
   };
 
   struct WithoutThreads {};
-  JobThreads(WithoutThreads, size_t count) : scheduler_(count) {}
-  void work();
+  JobThreads(WithoutThreads, size_t count_max, std::chrono::milliseconds idle_max)
+      : count_max_(count_max), idle_max_(idle_max), scheduler_(count_max) {}
+  void add_thread(bool is_extra);
+  void grow_if_all_are_busy();
+  void work(std::unique_lock<std::mutex>& lock, bool is_extra);
 
+  const size_t count_max_;
+  const std::chrono::milliseconds idle_max_;
   std::mutex mutex_;
   std::condition_variable added_;
   std::condition_variable stepped_;
   JobScheduler<Entry> scheduler_;
   bool stopping_ = false;
-  std::vector<Thread> threads_;
+  std::list<Thread> threads_;
+  size_t busy_count_ = 0;
+  // A thread cannot join itself. So the next one that ends, or the destructor, joins this one.
+  Thread ended_;
 };
 
 // Only the owner's thread may use a submitter.

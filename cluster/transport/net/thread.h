@@ -27,6 +27,8 @@ class Thread {
   [[nodiscard]] bool joinable() const { return id_.has_value(); }
   // Does nothing if there is no thread, or if it was joined.
   void join();
+  // Lets the thread run on by itself. Its work must own everything that it uses.
+  void detach() { ::pthread_detach(*std::exchange(id_, std::nullopt)); }
 
  private:
   std::optional<pthread_t> id_;

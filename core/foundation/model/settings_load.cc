@@ -5,6 +5,7 @@
 #include "core/foundation/base/ascii.h"
 #include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limits/quorum.h"
 #include "core/foundation/model/settings/rules.h"
 
@@ -341,6 +342,11 @@ std::vector<SettingError> check_node_settings(const SettingValues& node) {
   check_listener_prefixes(node, errors);
   check_console_listener(node, errors);
   check_quorum(node, errors);
+  if (node.get(settings::kRemoteSystemEnable) && node.get(settings::kRemoteUrl).empty()) {
+    errors.push_back(
+        config_error("remote.log.storage.system.enable: needs a bucket; set ottla.remote.url to s3://BUCKET/PREFIX or "
+                     "file:PATH"));
+  }
   const int64_t broker_id = node.get(settings::kBrokerId);
   if (broker_id != -1 && broker_id != node.get(settings::kNodeId)) {
     errors.push_back(config_error("broker.id: differs from node.id; expects the same number, or no broker.id"));

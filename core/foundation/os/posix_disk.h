@@ -52,6 +52,8 @@ class PosixDisk final : public Disk {
   IoResult<> claim();
   [[nodiscard]] bool ignores_case() const override { return ignores_case_; }
   [[nodiscard]] std::string_view name() const override { return name_; }
+  // Returns the descriptor of the directory, for calls that a Disk does not have.
+  [[nodiscard]] int descriptor() const { return root_.number(); }
 
  private:
   PosixDisk(FileDescriptor root, std::string name, SyncMode sync_mode);

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/clients/mirror/archive/bucket.h"
 #include "cluster/clients/mirror/archive/format.h"
+#include "core/foundation/io/bucket.h"
 
 namespace ottla::mirror {
 
@@ -16,6 +16,9 @@ namespace ottla::mirror {
 inline bool is_damage(const Error& error) {
   return error.code == ErrorCode::malformed || error.code == ErrorCode::resource_not_found;
 }
+
+// `location` is a path, "file:PATH" or "s3://BUCKET[/PREFIX]". With `creates`, a missing directory is made.
+std::shared_ptr<Bucket> open_archive_bucket(const std::string& location, bool creates);
 
 class Archive {
  public:
@@ -44,7 +47,7 @@ class Archive {
   // The last of these manifests that is good and has its state. It waits for them.
   std::optional<Manifest> find_last_good(std::span<const std::string> names);
 
-  // As Bucket::list(), without foreign names.
+  // Returns the next names in the folder that sort after `after`, without foreign ones. At the end there are none.
   Future<std::vector<std::string>> list(const std::string& folder, const std::string& after);
   // The names of all manifests after this one, the oldest first. It waits for them.
   std::vector<std::string> list_manifests(std::string after = "");

@@ -7,8 +7,10 @@
 #include "cluster/server/node/config/environment.h"
 #include "cluster/server/node/config/references.h"
 #include "cluster/server/node/security/security_setup.h"
+#include "cluster/transport/bucket/open_bucket.h"
 #include "core/foundation/model/handles/node.h"
 #include "core/foundation/model/handles/security.h"
+#include "core/foundation/model/handles/tiering.h"
 #include "core/foundation/model/limits/properties.h"
 #include "core/foundation/model/quoted.h"
 #include "core/foundation/model/settings/rules.h"
@@ -187,6 +189,9 @@ LoadedSettings read_node_settings(const SettingsSource& source) {
 void validate_combined_settings(LoadedSettings& loaded) {
   if (!loaded.errors.empty()) return;
   for (const SettingError& error : check_node_settings(loaded.values)) loaded.errors.push_back(error.text);
+  if (const std::string_view text = loaded.values.get(settings::kRemoteUrl); !text.empty()) {
+    if (const auto url = BucketUrl::parse(text); !url.ok()) loaded.errors.push_back("ottla.remote.url: " + url.error());
+  }
   if (!loaded.errors.empty()) return;
   for (std::string& warning : find_ineffective_settings(loaded.values)) loaded.warnings.push_back(std::move(warning));
 }
