@@ -115,7 +115,7 @@ ottla_module(core/broker/registry
   USES core/foundation/{base,model,http} core/protocol/record core/access core/coordinators/registry
        core/broker/{runtime,peers,partitions,security})
 ottla_module(core/broker/tiering
-  USES core/foundation/{base,model,io} core/storage/{log,cleanup,remote} core/metadata
+  USES core/foundation/{base,model,io} core/protocol/record core/storage/{log,cleanup,remote} core/metadata
        core/replication/{replica,controller} core/broker/{runtime,partitions})
 ottla_module(core/broker/health
   USES core/foundation/{base,model,io} core/storage/{log,cleanup} core/metadata core/replication/{raft,replica}

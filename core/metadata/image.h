@@ -162,15 +162,16 @@ class MetadataImage {
   [[nodiscard]] RemoteLogPtr remote_log(const TopicId& topic, PartitionIndex index) const;
   // A remote log becomes a tombstone when its topic is deleted or stops being tiered. Null if there is no such one.
   [[nodiscard]] RemoteLogPtr tombstone(const TopicId& topic, const RemoteFolder& folder) const;
-  // Visits the remote logs of partitions and then the tombstones, or only the tombstones.
+  // Visits the remote logs of partitions and then the tombstones, or only the tombstones from a
+  // given one on.
   // `visit` takes a const RemoteLogPtr& and returns whether to continue.
   template <class Visit>
   void for_each_remote_log(Visit&& visit) const {
     remote_logs_.for_each(visit);
   }
   template <class Visit>
-  void for_each_tombstone(Visit&& visit) const {
-    const ByRemoteLog::Key first{true, {}, {}, {}};
+  void for_each_tombstone(Visit&& visit, const RemoteLogPtr& from = nullptr) const {
+    const ByRemoteLog::Key first = from != nullptr ? ByRemoteLog::key(from) : ByRemoteLog::Key{true, {}, {}, {}};
     remote_logs_.for_each(visit, &first);
   }
 

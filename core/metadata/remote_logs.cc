@@ -32,7 +32,11 @@ wire::RemoteLogRecord remote_log_record(const RemoteLog& log) {
           .all = span_record(log.root.all),
           .oldest = span_record(log.root.oldest),
           .halt_reason = std::string_view(log.halt_reason),
-          .deleted_at = log.deleted_at.ms()};
+          .deleted_at = log.deleted_at.ms(),
+          .foreign_start = log.foreign.start.value(),
+          .foreign_end = log.foreign.end.value(),
+          .missing_start = log.missing.start.value(),
+          .missing_end = log.missing.end.value()};
 }
 
 }  // namespace
@@ -64,7 +68,9 @@ std::optional<RemoteLog> read_remote_log(const wire::RemoteLogRecord& record) {
                             .all = read_span(record.all),
                             .oldest = read_span(record.oldest)},
                    .halt_reason = std::string(record.halt_reason.view()),
-                   .deleted_at = Timestamp::from_ms(record.deleted_at)};
+                   .deleted_at = Timestamp::from_ms(record.deleted_at),
+                   .foreign = {Offset(record.foreign_start), Offset(record.foreign_end)},
+                   .missing = {Offset(record.missing_start), Offset(record.missing_end)}};
 }
 
 bool is_attached(const MetadataImage& image, const TopicImage& topic) {
@@ -93,7 +99,7 @@ std::optional<RemoteLogChange> decode_remote_log_change(BytesView bytes) {
   if (!wire::decode(bytes, 0, arena, message).ok() || !wire::decode(message.record, 0, arena, record).ok())
     return std::nullopt;
   std::optional<RemoteLog> log = read_remote_log(record);
-  if (!log || message.kind < 0 || message.kind > static_cast<int8_t>(RemoteLogChange::Kind::remove))
+  if (!log || message.kind < 0 || message.kind > static_cast<int8_t>(RemoteLogChange::Kind::set_missing))
     return std::nullopt;
   return RemoteLogChange{static_cast<RemoteLogChange::Kind>(message.kind), std::move(*log),
                          LeaderEpoch(message.leader_epoch), message.previous_version};

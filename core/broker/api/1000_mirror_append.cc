@@ -142,6 +142,7 @@ class MirrorOperation {
     };
     if (topic.mirror_source.empty() || is_fenced_copier(*services_.image, topic.name, topic.mirror_source))
       return refuse(kMirrorRefusal, kFencedCopierMessage);
+    if (replica.is_read_only()) return refuse(ErrorCode::policy_violation, "The topic is attached read-only.");
     MirrorReports::Report& report =
         services_.partitions->mirror_reports.of(replica.topic_id(), PartitionIndex(partition.index));
     report.received = services_.now;

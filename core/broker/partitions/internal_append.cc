@@ -39,7 +39,7 @@ class InternalAppends::Delayed final : public DelayedOperation {
     if (access.error != ErrorCode::none) return finish(access.error);
     // The log's notification wakes this operation when the replica is ready.
     if (!access.replica->ready()) return false;
-    if (owner_.topics_.rules(*owner_.broker_.image, *topic).is_mirror)
+    if (owner_.topics_.rules(*owner_.broker_.image, *topic).is_mirror || access.replica->is_read_only())
       return finish(request_.outcome_in_mirror(*access.replica));
     if (!access.replica->has_min_isr()) return finish(ErrorCode::not_enough_replicas);
     const auto appended = request_.append(*access.replica);

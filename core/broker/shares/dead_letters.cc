@@ -11,6 +11,7 @@
 #include "core/foundation/model/limits/protocol.h"
 #include "core/foundation/model/limits/units.h"
 #include "core/metadata/features.h"
+#include "core/metadata/remote_logs.h"
 #include "core/replication/replica/replica.h"
 
 namespace ottla {
@@ -35,6 +36,7 @@ Result<const TopicImage*, std::string> find_dead_letter_topic(const ShareContext
   if (name == source.replica.partition().topic) return unfit("cannot be its own dead-letter topic");
   const TopicLogConfig& config = context.topics.rules(*context.broker.image, *topic);
   if (config.is_mirror) return unfit("is a read-only mirror");
+  if (is_attached(*context.broker.image, *topic)) return unfit("is attached read-only");
   if (config.compacted) return unfit("is compacted, which would remove dead letters");
   if (config.schemas.is_on()) return unfit("validates schemas, which dead letters need not have");
   return topic;

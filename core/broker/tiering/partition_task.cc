@@ -94,6 +94,7 @@ void RemoteLogTask::visit() {
 void RemoteLogTask::run(Replica& replica) {
   if (replica.remote() == nullptr) return create_record(replica);
   if (!replica.is_read_only()) raise_log_start(replica);
+  report_missing(replica);
   drop_local_records(replica);
   if (round_ == nullptr && is_round_due(replica) && now() >= round_failures_.retry_at) {
     if (context_.bucket == nullptr) {
@@ -135,15 +136,28 @@ void RemoteLogTask::raise_log_start(const Replica& replica) {
         remote::segments_between(replica.log(), log.upload_offset(), replica.log_end());
     // Nothing is older than 1970.
     const Timestamp wall = context_.is_clock_trusted ? context_.broker.wall : Timestamp::from_ms(0);
-    start =
-        std::max(start, remote::plan_log_start({log, root == nullptr ? std::vector<RemoteSpan>() : root->spans(), local,
-                                                replica.high_watermark(), wall, replica.log().segments.record_ages()},
-                                               replica.log().settings().tiering->retention));
+    Offset expired_end =
+        remote::plan_log_start({log, root == nullptr ? std::vector<RemoteSpan>() : root->spans(), local,
+                                replica.high_watermark(), wall, replica.log().segments.record_ages()},
+                               replica.log().settings().tiering->retention);
+    if (now() < next_local_expiry_) expired_end = std::min(expired_end, log.upload_offset());
+    if (expired_end > log.upload_offset())
+      next_local_expiry_ = now() + context_.milliseconds(settings::kRemoteTaskIntervalMs);
+    start = std::max(start, expired_end);
   }
   if (start <= log.start) return;
   RemoteLog changed = log;
   changed.start = start;
   commit(replica, RemoteLogChange::Kind::raise_start, std::move(changed));
+}
+
+// The record keeps the finding, because the next leader's first scrub may be a day away.
+void RemoteLogTask::report_missing(const Replica& replica) {
+  if (new_missing_ == replica.remote()->missing) new_missing_.reset();
+  if (!new_missing_.has_value() || is_committing_ || now() < next_commit_) return;
+  RemoteLog changed = *replica.remote();
+  changed.missing = *new_missing_;
+  commit(replica, RemoteLogChange::Kind::set_missing, std::move(changed));
 }
 
 void RemoteLogTask::commit(const Replica& replica, RemoteLogChange::Kind kind, RemoteLog changed) {
@@ -181,18 +195,21 @@ std::optional<Offset> RemoteLogTask::plan_upload(const Replica& replica) {
   const Timestamp wall = context_.broker.wall;
   const Offset expired_end =
       plan_retention(segment_infos(log), log.log_start(), stable, log.settings(), wall).log_start;
-  const Offset urgent_end =
-      context_.replicas.has_full_replica(replica) ? stable : std::max(expired_end, fast_move_end_.value_or(from));
   // The segment in which the last stable offset lies is not whole yet.
   const size_t open = std::min(log.segments.index_at(stable), log.segments.count() - 1);
-  return remote::plan_upload({.waiting = waiting,
-                              .closed_end = std::min(log.segments[open].base(), stable),
-                              .urgent_end = urgent_end,
-                              .waiting_time = now() - waiting_since_ + log.segments.added_age(from),
-                              .wall = wall,
-                              .size_due = context_.broker.settings->get(settings::kRemoteUploadBytes),
-                              .time_due = context_.milliseconds(settings::kRemoteUploadMs)},
-                             *log.settings().tiering);
+  const Offset closed_end = std::min(log.segments[open].base(), stable);
+  const bool may_be_small = now() >= next_small_upload_;
+  const Offset urgent_end =
+      std::min(context_.replicas.has_full_replica(replica) ? stable : expired_end, may_be_small ? stable : closed_end);
+  return remote::plan_upload(
+      {.waiting = waiting,
+       .closed_end = closed_end,
+       .urgent_end = std::max(urgent_end, fast_move_end_.value_or(from)),
+       .waiting_time = now() - waiting_since_ + log.segments.added_age(from),
+       .wall = wall,
+       .size_due = context_.broker.settings->get(settings::kRemoteUploadBytes),
+       .time_due = may_be_small ? std::optional(context_.milliseconds(settings::kRemoteUploadMs)) : std::nullopt},
+      *log.settings().tiering);
 }
 
 bool RemoteLogTask::is_round_due(const Replica& replica) {
@@ -231,6 +248,7 @@ void RemoteLogTask::begin_round() {
   const std::optional<Offset> end = may_write_bucket(&log) ? plan_upload(*replica) : std::nullopt;
   uploads_all_ = end == replica->last_stable_offset();
   round_began_ = now();
+  if (uploads_all_) next_small_upload_ = now() + context_.milliseconds(settings::kRemoteTaskIntervalMs);
   round_ = std::make_unique<RemoteRound>(context_, *replica, end.value_or(Offset(0)), describe_topic(*replica),
                                          [this] { request_visit(); });
 }
@@ -242,6 +260,7 @@ void RemoteLogTask::continue_upload() {
 void RemoteLogTask::take_outcome() {
   RemoteRound::Outcome outcome = std::move(*round_->outcome());
   round_.reset();
+  if (uploads_all_ && !outcome.own_roots.has_value()) next_small_upload_ = now();
   is_source_empty_ = outcome.is_source_empty;
   if (!outcome.error.empty()) return context_.note_failure(round_failures_, name_, std::move(outcome.error));
   round_failures_ = {};
@@ -289,9 +308,7 @@ void RemoteLogTask::on_swept(const RemoteLog& swept, const remote::Sweep& job) {
   }
   sweep_failures_ = {};
   if (job.scope() >= Scope::expired) swept_start_ = swept.root.start;
-  if (job.scope() == Scope::everything) missing_ = job.missing();
-  // An operator who has moved the log start past the missing objects should not wait a day for the condition to end.
-  if (job.scope() == Scope::expired && !missing_.empty()) next_scrub_ = now();
+  if (job.scope() == Scope::everything) new_missing_ = job.missing();
 }
 
 // --- For tests and operators
@@ -306,8 +323,12 @@ bool RemoteLogTask::catch_up() {
 RemoteLogTask::Status RemoteLogTask::status() const {
   constexpr Duration kStallTime = Duration::from_s(30);
   Status status{.behind_time = behind_since_ == Instant::never() ? Duration() : now() - behind_since_,
-                .missing = missing_,
                 .is_source_empty = is_source_empty_};
+  if (seen_ != nullptr && seen_->has_missing_objects()) {
+    status.missing =
+        "objects with offsets from " + std::to_string(std::max(seen_->missing.start, seen_->start).value()) + " to " +
+        std::to_string(seen_->missing.end.value() - 1) + " are missing in " + remote::data_folder(seen_->folder);
+  }
   if (const Replica* replica = context_.replicas.find(log_); replica != nullptr && replica->ready()) {
     const Offset from = replica->remote() == nullptr ? Offset(0) : replica->remote()->upload_offset();
     status.waiting_size = remote::total_size(

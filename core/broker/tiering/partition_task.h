@@ -50,6 +50,7 @@ class RemoteLogTask {
 
   // Visits the task after a test has advanced the time. Returns true if it has nothing left to do, or cannot do it.
   bool catch_up();
+  void on_time_advanced() { next_small_upload_ = next_local_expiry_ = now(); }
   [[nodiscard]] Status status() const;
 
  private:
@@ -59,6 +60,7 @@ class RemoteLogTask {
   void take_outcome();
   void create_record(const Replica& replica);
   void raise_log_start(const Replica& replica);
+  void report_missing(const Replica& replica);
   void commit(const Replica& replica, RemoteLogChange::Kind kind, RemoteLog changed);
   void drop_local_records(Replica& replica);
   [[nodiscard]] std::optional<Offset> plan_upload(const Replica& replica);
@@ -83,6 +85,10 @@ class RemoteLogTask {
   // A request that creates the record or raises its start is in flight.
   bool is_committing_ = false;
   Instant next_commit_;
+  // Records may be due as soon as they arrive, if their timestamps are old or a limit is 0. A small upload from the active
+  // segment, and retention beyond the remote end, happen only once per interval, or they would never pause.
+  Instant next_small_upload_;
+  Instant next_local_expiry_;
 
   std::unique_ptr<RemoteRound> round_;
   bool is_round_queued_ = false;
@@ -107,7 +113,8 @@ class RemoteLogTask {
   // Everything below this start has been swept.
   Offset swept_start_{0};
   Instant next_scrub_;
-  std::string missing_;
+  // The latest scrub has found this, and the record does not say so yet.
+  std::optional<RemoteRange> new_missing_;
 };
 
 }  // namespace ottla

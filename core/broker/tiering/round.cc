@@ -2,6 +2,7 @@
 
 #include "core/broker/partitions/cold_reads.h"
 #include "core/foundation/model/limits/tiering.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/replication/replica/replica.h"
 #include "core/storage/remote/rules.h"
 
@@ -69,12 +70,14 @@ void RemoteRound::on_inspected(remote::InspectFolder& job) {
   roots_ = job.roots();
   if (record_->state == RemoteLogState::owned) return inspect_owned(*replica, job.root());
   if (job.root() == nullptr && record_->version() > 0) return set_halt_reason("its folder has no complete root");
-  if (record_->state == RemoteLogState::attached) return adopt(job.root());
+  newest_ = job.root();
+  newest_start_ = std::max(record_->start, job.log_start());
+  if (record_->state == RemoteLogState::attached) return adopt();
   // A deposed leader may have listed its successor's root, and would halt the partition with one that is further ahead.
   // So a commit that changes nothing first proves that this broker still led after the listing.
-  const auto confirmed = [this, newest = job.root()](ErrorCode error) {
+  const auto confirmed = [this](ErrorCode error) {
     if (error != ErrorCode::none) return end(refusal(error));
-    if (const Replica* current = leader()) take_over(*current, newest);
+    if (const Replica* current = leader()) compare_logs(*current);
   };
   context_.commit(*lifetime_, {RemoteLogChange::Kind::set_halt_reason, *record_, epoch_, record_->version()},
                   confirmed);
@@ -98,20 +101,68 @@ void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& c
   continue_upload();
 }
 
-void RemoteRound::adopt(const remote::RootPtr& newest) {
-  if (newest == nullptr) return end({.is_source_empty = true});
-  if (!remote::should_adopt(*record_, newest->upload)) return set_halt_reason("");
+void RemoteRound::adopt() {
   RemoteLog changed = *record_;
-  changed.root = newest->summary();
-  commit(RemoteLogChange::Kind::adopt, std::move(changed), newest);
+  if (newest_ == nullptr) {
+    if (!record_->is_unexplored()) return end({.is_source_empty = true});
+    changed.root.upload.nonce = Uuid::random(*context_.broker.entropy);
+    return commit(RemoteLogChange::Kind::adopt, std::move(changed));
+  }
+  const bool is_new = remote::should_adopt(*record_, newest_->upload);
+  if (!is_new && newest_start_ == record_->start) return set_halt_reason("");
+  if (is_new) changed.root = newest_->summary();
+  changed.start = newest_start_;
+  commit(RemoteLogChange::Kind::adopt, std::move(changed), is_new ? newest_ : nullptr);
+}
+
+// A halted partition has kept taking writes. They continue the folder's history after a rollback of the metadata, and
+// contradict it if another cluster has owned the folder meanwhile. The last batch that both have tells which.
+void RemoteRound::compare_logs(const Replica& replica) {
+  foreign_ = record_->foreign;
+  if (record_->is_read_only() || newest_ == nullptr || newest_->upload.end <= replica.local_start())
+    return take_over(replica);
+  const Offset common_end = std::min(replica.log_end(), newest_->upload.end);
+  foreign_ = {common_end, newest_->upload.end};
+  if (common_end > std::max(replica.local_start(), newest_start_)) {
+    return run(std::make_unique<remote::LoadBlocks>(*context_.bucket, record_, remote::entries_of(newest_),
+                                                    common_end - 1, static_cast<int64_t>(limits::kRemoteBlockSizeMax)),
+               &RemoteRound::on_block_loaded);
+  }
+  foreign_.start = std::min(common_end, record_->upload_offset());
+  take_over(replica);
+}
+
+void RemoteRound::on_block_loaded(remote::LoadBlocks& job) {
+  Replica* replica = leader();
+  if (replica == nullptr) return;
+  const Offset last = foreign_.start - 1;
+  if (last < replica->local_start()) return end({.is_outdated = true});
+  const ReadRequest request{.offset = last, .end = replica->log_end(), .size_max = 1};
+  const auto read = replica->log().reader.read(request);
+  if (read.ok() && read->needs_cold_read) context_.cold_reads.start(replica->log(), request);
+  BatchHeader own{};
+  if (!read.ok() || read->records.size == 0 || !read_exactly(*read->records.file, read->records.position, own).ok())
+    return end({.error = "the batch at offset " + std::to_string(last.value()) + " has yet to be read from the disk"});
+  const std::vector<remote::Block> blocks = job.take_blocks();
+  BytesView batches = blocks.front().batches;
+  while (BatchView::first_of(batches)->last_offset() < last)
+    batches = batches.from(BatchView::first_of(batches)->size());
+  if (batches.first(own.size()) != BytesView(own)) {
+    foreign_.start = replica->local_start();
+  } else if (foreign_.start == foreign_.end) {
+    foreign_ = record_->foreign;
+  }
+  take_over(*replica);
 }
 
 // The newest root may end below the local start, if the bucket is an older copy. The offsets between them are lost, and
 // become a gap. Otherwise they would count as deleted, and with them the whole history.
-void RemoteRound::take_over(const Replica& replica, const remote::RootPtr& newest) {
-  const Offset from = std::max(record_->start, newest == nullptr ? record_->end() : newest->upload.end);
+void RemoteRound::take_over(const Replica& replica) {
+  const Offset from =
+      std::max({record_->start, newest_start_, newest_ == nullptr ? record_->end() : newest_->upload.end});
   const Offset end = std::max(from, replica.local_start());
-  begin_root(newest, from, end, remote::take_over_version(*record_, roots_));
+  begin_root(newest_, from, end, remote::take_over_version(*record_, roots_));
+  root_->start = std::max(root_->start, newest_start_);
   if (from == end) return continue_upload();
   is_encoding_ = true;
   run(std::make_unique<remote::EncodeObject>(
@@ -231,6 +282,7 @@ void RemoteRound::on_root_written(remote::WriteRoot& job) {
   RemoteLog changed = *record_;
   changed.root = job.root()->summary();
   const bool is_owned = record_->state == RemoteLogState::owned;
+  if (!is_owned) changed.foreign = foreign_;
   commit(is_owned ? RemoteLogChange::Kind::upload : RemoteLogChange::Kind::take_over, std::move(changed), job.root());
 }
 
@@ -251,7 +303,7 @@ void RemoteRound::commit(RemoteLogChange::Kind kind, RemoteLog changed, remote::
     if (error != ErrorCode::none) return end(refusal(error));
     if (root != nullptr) context_.reader.replace_root(*record_, root);
     if (kind == RemoteLogChange::Kind::upload) return end({.own_roots = std::move(roots_)});
-    end({.is_outdated = kind != RemoteLogChange::Kind::adopt});
+    end({.is_outdated = kind != RemoteLogChange::Kind::adopt || root == nullptr});
   };
   context_.commit(*lifetime_, {kind, std::move(changed), epoch_, record_->version()}, done);
 }

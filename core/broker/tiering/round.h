@@ -51,8 +51,10 @@ class RemoteRound {
 
   void on_inspected(remote::InspectFolder& job);
   void inspect_owned(const Replica& replica, const remote::RootPtr& committed);
-  void adopt(const remote::RootPtr& newest);
-  void take_over(const Replica& replica, const remote::RootPtr& newest);
+  void adopt();
+  void compare_logs(const Replica& replica);
+  void on_block_loaded(remote::LoadBlocks& job);
+  void take_over(const Replica& replica);
   void begin_root(const remote::RootPtr& base, Offset from, Offset end, int64_t version);
 
   // Returns nothing if the round has to wait, or has ended.
@@ -75,6 +77,10 @@ class RemoteRound {
   std::optional<TaskLifetime> lifetime_{std::in_place};
   std::optional<Outcome> outcome_;
   std::vector<UploadId> roots_;
+  // An adoption or a take-over continues from this root and this log start.
+  remote::RootPtr newest_;
+  Offset newest_start_{0};
+  RemoteRange foreign_;
 
   // The root that is being built, from the inspection until the last object is put.
   std::optional<remote::Root> root_;

@@ -116,6 +116,11 @@ Instant TieringModule::next_deadline() const {
 
 void TieringModule::stop() { tasks_.clear(); }
 
+void TieringModule::on_time_advanced() {
+  collector_.request_scan();
+  for (auto& [log, task] : tasks_) task.on_time_advanced();
+}
+
 bool TieringModule::catch_up(const TopicImage& topic, PartitionIndex index) {
   const Replica* replica = context_.replicas.table().peek({topic.id, index});
   const auto task = replica == nullptr ? tasks_.end() : tasks_.find(replica->number());

@@ -32,7 +32,7 @@ class TieringModule {
 
   // Does what has become due for the partition, after a test has advanced the time. Returns whether that is done.
   bool catch_up(const TopicImage& topic, PartitionIndex index);
-  void on_time_advanced() { collector_.request_scan(); }
+  void on_time_advanced();
 
   // Returns null unless this broker leads the log's partition, and it is tiered.
   [[nodiscard]] const RemoteLogTask* find_task(LogNumber log) const;

@@ -8,6 +8,7 @@ namespace {
 
 constexpr size_t kBusyFoldersMax = 256;
 constexpr size_t kEmptyingFoldersMax = 8;
+constexpr size_t kScannedPerStepMax = 1024;
 // A changed delay or a corrected clock is noticed after this time at the latest.
 constexpr Duration kTombstoneScanInterval = Duration::from_s(60);
 
@@ -19,18 +20,35 @@ bool TombstoneCollector::is_collector() const {
   return lowest != brokers.end() && lowest->first == context_.broker.self;
 }
 
+bool TombstoneCollector::has_room() const { return busy_.size() < kBusyFoldersMax && job_count_ < kEmptyingFoldersMax; }
+
+Instant TombstoneCollector::next_deadline() const {
+  if (paused_at_ == nullptr) return next_scan_;
+  return has_room() ? std::max(next_step_, failures_.retry_at) : Instant::never();
+}
+
 void TombstoneCollector::turn() {
-  if (context_.broker.now < next_scan_) return;
-  next_scan_ = Instant::never();
+  const Instant now = context_.broker.now;
+  if (now < next_deadline()) return;
+  const RemoteLogPtr from = std::exchange(paused_at_, nullptr);
+  if (from == nullptr) next_scan_ = Instant::never();
   if (!is_collector()) {
     failures_ = {};
     return;
   }
-  context_.broker.image->for_each_tombstone([this](const RemoteLogPtr& tombstone) {
-    next_scan_ = std::min(next_scan_, context_.broker.now + kTombstoneScanInterval);
+  next_step_ = now + Duration::from_ms(1);
+  size_t count = 0;
+  const auto visit = [&](const RemoteLogPtr& tombstone) {
+    next_scan_ = std::min(next_scan_, now + kTombstoneScanInterval);
+    const bool backs_off = tombstone->state == RemoteLogState::emptying && now < failures_.retry_at;
+    if (backs_off || !has_room() || ++count > kScannedPerStepMax) {
+      paused_at_ = tombstone;
+      return false;
+    }
     if (!busy_.contains(tombstone->folder)) handle(tombstone);
-    return busy_.size() < kBusyFoldersMax;
-  });
+    return true;
+  };
+  context_.broker.image->for_each_tombstone(visit, from);
 }
 
 void TombstoneCollector::handle(const RemoteLogPtr& tombstone) {
@@ -54,10 +72,6 @@ void TombstoneCollector::handle(const RemoteLogPtr& tombstone) {
 }
 
 void TombstoneCollector::empty_folder(const RemoteLogPtr& tombstone) {
-  if (context_.broker.now < failures_.retry_at || job_count_ == kEmptyingFoldersMax) {
-    if (job_count_ == 0) next_scan_ = std::min(next_scan_, failures_.retry_at);
-    return;
-  }
   if (context_.bucket == nullptr)
     return context_.note_failure(failures_, tombstone->folder.path(), "this node has no ottla.remote.url");
   const auto done = [this, tombstone](const remote::EmptyFolder& job) {

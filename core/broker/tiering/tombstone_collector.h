@@ -17,7 +17,7 @@ class TombstoneCollector {
   // Call this when the tombstones or the brokers have changed.
   void request_scan() { next_scan_ = std::min(next_scan_, context_.broker.now + kScanPause); }
   void turn();
-  [[nodiscard]] Instant next_deadline() const { return next_scan_; }
+  [[nodiscard]] Instant next_deadline() const;
 
   // Says why folders cannot be emptied. The text is empty unless that keeps failing.
   [[nodiscard]] std::string failure() const { return failures_.are_lasting() ? failures_.last : ""; }
@@ -27,12 +27,16 @@ class TombstoneCollector {
   static constexpr Duration kScanPause = Duration::from_ms(50);
 
   [[nodiscard]] bool is_collector() const;
+  [[nodiscard]] bool has_room() const;
   void handle(const RemoteLogPtr& tombstone);
   void empty_folder(const RemoteLogPtr& tombstone);
   void commit(RemoteLogChange::Kind kind, RemoteLog changed);
 
   TieringContext& context_;
   Instant next_scan_ = Instant::never();
+  // A scan pauses at this tombstone while too much is running. So every tombstone gets its turn, even if others fail.
+  RemoteLogPtr paused_at_;
+  Instant next_step_;
   // The folders for which a commit or a job is running.
   std::map<RemoteFolder, TaskLifetime> busy_;
   size_t job_count_ = 0;

@@ -63,6 +63,13 @@ struct RootSummary {
   friend bool operator==(const RootSummary&, const RootSummary&) = default;
 };
 
+struct RemoteRange {
+  Offset start{0};
+  Offset end{0};
+
+  friend bool operator==(const RemoteRange&, const RemoteRange&) = default;
+};
+
 // The numbers are stored in the metadata log.
 enum class RemoteLogState : int8_t {
   // This cluster writes to the folder.
@@ -96,6 +103,11 @@ struct RemoteLog {
   std::string halt_reason{};
   // A broker sets this time when it first sees the tombstone.
   Timestamp deleted_at = Timestamp::none();
+  // A take-over has brought records at these offsets that the replicas may not share. Their epochs prove nothing, because
+  // two clusters may have used the same ones.
+  RemoteRange foreign{};
+  // The latest scrub has missed objects with some of these offsets.
+  RemoteRange missing{};
 
   [[nodiscard]] int64_t version() const { return root.upload.version; }
   [[nodiscard]] Offset end() const { return root.upload.end; }
@@ -103,6 +115,9 @@ struct RemoteLog {
   [[nodiscard]] Offset upload_offset() const { return std::max(start, end()); }
   [[nodiscard]] bool has_records() const { return start < end(); }
   [[nodiscard]] bool is_halted() const { return !halt_reason.empty(); }
+  [[nodiscard]] bool has_missing_objects() const { return missing.end > start; }
+  // No leader has looked at the attached folder yet, so its offsets are not known. An empty folder gets a nonce.
+  [[nodiscard]] bool is_unexplored() const { return is_read_only() && root.upload == UploadId(); }
   [[nodiscard]] bool is_tombstone() const { return state >= RemoteLogState::deleted; }
   [[nodiscard]] bool is_read_only() const {
     return state == RemoteLogState::attached || state == RemoteLogState::claiming;
@@ -120,13 +135,15 @@ struct RemoteLogChange {
     create = 0,
     upload = 1,     // root
     adopt = 2,      // root, which another cluster has written
-    take_over = 3,  // root, whose version is far ahead
+    take_over = 3,  // root, whose version is far ahead, and foreign
     raise_start = 4,
     set_halt_reason = 5,
     // The broker that empties the folders of tombstones sends these.
     set_deleted_at = 6,
     begin_emptying = 7,
     remove = 8,
+    // The leader sends this, too.
+    set_missing = 9,
   };
 
   Kind kind = Kind::create;
@@ -135,7 +152,7 @@ struct RemoteLogChange {
   // The sender has decided on the record of this version.
   int64_t previous_version = 0;
 
-  [[nodiscard]] bool is_for_tombstone() const { return kind >= Kind::set_deleted_at; }
+  [[nodiscard]] bool is_for_tombstone() const { return kind >= Kind::set_deleted_at && kind <= Kind::remove; }
 };
 
 }  // namespace ottla

@@ -52,6 +52,8 @@ bool Replica::awaits_successor() const {
 
 ErrorCode Replica::check_leader(LeaderEpoch claimed) const {
   if (state() == ReplicaState::failed) return ErrorCode::kafka_storage_error;
+  // The partition only seems to be empty, and a consumer must not reset its position.
+  if (remote_ != nullptr && is_leader() && remote_->is_unexplored()) return ErrorCode::kafka_storage_error;
   if (claimed != kNoLeaderEpoch) {
     if (claimed < leader_epoch_) return ErrorCode::fenced_leader_epoch;
     // Clients wait at a broker that does not know their epoch yet. An isolated one will not learn it.

@@ -341,7 +341,8 @@ bool ReplicaManager::has_full_replica(const Replica& replica) const {
   const PartitionImage* partition = applier_.image().find_partition(replica.topic_id(), replica.partition().partition);
   const auto is_full = [&](BrokerId id) {
     const BrokerImage* broker = applier_.image().find_broker(id);
-    return broker != nullptr && std::ranges::binary_search(broker->full, partition->directory_of(id).value_or(Uuid()));
+    return broker != nullptr && !broker->fenced &&
+           std::ranges::binary_search(broker->full, partition->directory_of(id).value_or(Uuid()));
   };
   return replica.disk_state() != DiskState::usable ||
          (partition != nullptr && std::ranges::any_of(partition->replicas(), is_full));

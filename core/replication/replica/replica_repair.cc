@@ -302,11 +302,14 @@ void ReplicaRepair::handle_divergence(Replica& replica, Diverged& diverged, cons
   copy_tail(replica, diverged, blocked.offset);
 }
 
-// Without the index it is not known where the two histories part, so the whole log is copied.
+// Without the index it is not known where the two histories part, so the whole log is copied unless a take-over
+// has found that out.
 void ReplicaRepair::follow_bucket(Replica& replica, Diverged& diverged) {
   if (diverged.epoch != replica.leader_epoch()) diverged = {.epoch = replica.leader_epoch(), .since = context_.now};
   if (replica.bucket_verdict() == remote::LogVerdict::restart) return restart_at_upload_offset(replica);
-  copy_tail(replica, diverged, replica.local_start());
+  const RemoteRange& foreign = replica.remote()->foreign;
+  copy_tail(replica, diverged,
+            std::max(replica.local_start(), replica.local_start() < foreign.end ? foreign.start : Offset(0)));
 }
 
 void ReplicaRepair::restart_at_upload_offset(Replica& replica) {

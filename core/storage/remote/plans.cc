@@ -45,8 +45,9 @@ int64_t total_size(std::span<const SegmentInfo> segments) {
 std::optional<Offset> plan_upload(const UploadInputs& inputs, const TieringSettings& settings) {
   if (!settings.copies) return std::nullopt;
   const bool is_delayed = settings.copy_lag_ms != 0 && settings.copy_lag_size != 0;
+  const auto is_old = [&](Duration age) { return inputs.time_due.has_value() && age >= *inputs.time_due; };
   int64_t size_left = total_size(inputs.waiting);
-  const bool takes_all = !is_delayed && (size_left >= inputs.size_due || inputs.waiting_time >= inputs.time_due);
+  const bool takes_all = !is_delayed && (size_left >= inputs.size_due || is_old(inputs.waiting_time));
   std::optional<Offset> end;
   int64_t planned_size = 0;
   for (const SegmentInfo& segment : inputs.waiting) {
@@ -56,7 +57,7 @@ std::optional<Offset> plan_upload(const UploadInputs& inputs, const TieringSetti
                             (settings.copy_lag_ms > 0 && age >= Duration::from_ms(settings.copy_lag_ms)) ||
                             (settings.copy_lag_size > 0 && size_left >= settings.copy_lag_size);
     // The waiting time begins anew with each leader. The timestamps cover a partition that gets no more records.
-    const bool is_idle = !is_delayed && age >= inputs.time_due;
+    const bool is_idle = !is_delayed && is_old(age);
     if (!takes_all && !is_idle && segment.base >= inputs.urgent_end &&
         !(segment.end <= inputs.closed_end && has_lagged))
       break;

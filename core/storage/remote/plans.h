@@ -1,6 +1,7 @@
 // Decides what a leader uploads, and what retention deletes from both tiers. The functions are pure.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -26,9 +27,9 @@ struct UploadInputs {
   // How long the first waiting record has waited at least.
   Duration waiting_time;
   Timestamp wall;
-  // These come from ottla.remote.upload.bytes and ottla.remote.upload.ms.
+  // These come from ottla.remote.upload.bytes and ottla.remote.upload.ms. Without a time, no record is due by its age.
   int64_t size_due = 0;
-  Duration time_due;
+  std::optional<Duration> time_due;
 };
 
 // Returns the offset at which the next upload ends, or nothing if none is due.

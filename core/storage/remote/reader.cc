@@ -324,6 +324,9 @@ void Reader::on_loaded(const Key& key, LoadBlocks& job) {
   loads_.erase(key);
   for (Block& block : blocks) {
     const Key block_key = key_of(source, block.end);
+    // Another adopted root may divide the same offsets into other blocks, and those would hide this one.
+    for (auto old = index_.upper_bound(key_of(source, block.start)); old != index_.end() && old->first <= block_key;)
+      erase(Key((old++)->first));
     insert({.key = block_key, .block = std::make_shared<const CachedBlock>(std::move(block)), .is_unread = true});
   }
 }

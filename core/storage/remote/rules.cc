@@ -28,13 +28,16 @@ bool may_commit_root(RemoteLogState state, Kind kind) {
 
 Result<RemoteLog, ErrorCode> commit_root(RemoteLog log, const RemoteLogChange& change) {
   // The sender repeats a request whose response was lost.
-  if (log.root == change.log.root) return log;
-  if (log.version() != change.previous_version || !may_commit_root(log.state, change.kind))
+  const bool is_repeated = log.root == change.log.root;
+  if (is_repeated && change.kind != Kind::adopt) return log;
+  if ((!is_repeated && log.version() != change.previous_version) || !may_commit_root(log.state, change.kind))
     return Failure(ErrorCode::invalid_update_version);
   log.root = change.log.root;
-  log.start = std::max(log.start, log.root.start);
+  log.start = std::max({log.start, log.root.start, change.kind == Kind::adopt ? change.log.start : Offset(0)});
   log.halt_reason.clear();
-  if (change.kind == Kind::take_over) log.state = RemoteLogState::owned;
+  if (change.kind != Kind::take_over) return log;
+  log.state = RemoteLogState::owned;
+  log.foreign = change.log.foreign;
   return log;
 }
 
@@ -60,6 +63,7 @@ Result<RemoteLog, ErrorCode> apply_change(const RemoteLog* current, LeaderEpoch 
       if (log.version() != change.previous_version) return Failure(ErrorCode::invalid_update_version);
       log.halt_reason = change.log.halt_reason;
       return log;
+    case Kind::set_missing: log.missing = change.log.missing; return log;
     case Kind::set_deleted_at:
     case Kind::begin_emptying:
     case Kind::remove: return change_tombstone(std::move(log), change);
@@ -68,15 +72,19 @@ Result<RemoteLog, ErrorCode> apply_change(const RemoteLog* current, LeaderEpoch 
 }
 
 bool needs_new_epoch(const RemoteLog& before, const RemoteLog& after) {
-  if (before.state == RemoteLogState::owned || before.root == after.root) return false;
-  return before.state != after.state || before.end() != after.end();
+  if (before.state == RemoteLogState::attached)
+    return before.upload_offset() != after.upload_offset() || before.end() != after.end();
+  return before.state != after.state;
 }
 
 Offset local_start_max(const RemoteLog* log, Offset local_start) {
   if (log == nullptr) return local_start;
   // The bucket's word does not count while the partition is halted. What was deleted is gone in any case.
   const bool trusts_bucket = log->state == RemoteLogState::owned && !log->is_halted();
-  return std::max(local_start, trusts_bucket ? log->upload_offset() : log->start);
+  if (!trusts_bucket) return std::max(local_start, log->start);
+  // The local disks may have the last copy of what the bucket has lost.
+  const bool has_last_copy = log->has_missing_objects() && log->missing.end > local_start;
+  return std::max({local_start, log->start, has_last_copy ? log->missing.start : log->end()});
 }
 
 // An upload with a higher version may yet be committed. One with a higher end may have been committed before the
@@ -98,6 +106,10 @@ std::optional<std::string> find_foreign_change(const RemoteLog& log, std::span<c
   if (log.version() > 0 && !std::ranges::contains(roots, log.root.upload))
     return "its folder lacks the root of version " + number(log.version()) + ", which this cluster has committed";
   if (local_start <= log.upload_offset()) return std::nullopt;
+  // No leader can have missed the tiering of a folder that was taken over, so its gap is not an ordinary deletion.
+  if (log.version() >= kTakeOverVersionStep && log.has_records())
+    return "the offsets from " + number(log.end().value()) + " to " + number(local_start.value() - 1) +
+           " are neither in the bucket nor on the leader's disk";
   for (const UploadId& root : roots) {
     if (root.end <= log.upload_offset()) continue;
     return "the offsets from " + number(log.upload_offset().value()) + " to " + number(local_start.value() - 1) +
@@ -118,6 +130,9 @@ int64_t take_over_version(const RemoteLog& log, std::span<const UploadId> roots)
 }
 
 LogVerdict judge_leader_log(const RemoteLog& log, const LeaderLog& leader) {
+  if (leader.local_start < log.foreign.end)
+    return leader.end > std::max(leader.local_start, log.foreign.start) ? LogVerdict::copy_and_restart
+                                                                        : LogVerdict::restart;
   const LeaderEpoch last = log.root.all.last_epoch;
   const bool is_short = leader.end < log.upload_offset();
   const bool can_compare = log.has_records() && leader.local_start < std::min(leader.end, log.end()) &&

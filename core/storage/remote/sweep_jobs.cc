@@ -44,9 +44,7 @@ BucketResult<Job::Step> Sweep::advance() {
   if (!doomed_.empty() || !unread_pages_.empty() || !cursor_.is_done) return Step::more;
   for (const auto& [upload, used] : used_) {
     if (used.last < 0 || used.found_count > used.last - used.first) continue;
-    missing_ = "objects with the offsets from " + std::to_string(used.start.value()) + " to " +
-               std::to_string(upload.end.value() - 1) + " are missing in " + data_folder(log_->folder);
-    break;
+    missing_ = {missing_.end > Offset(0) ? missing_.start : used.start, upload.end};
   }
   return Step::done;
 }
@@ -89,10 +87,16 @@ BucketResult<Job::Step> EmptyFolder::advance() {
   } else if (!doomed_.empty()) {
     OTTLA_TRY_DONE(remove(doomed_.back()));
     doomed_.pop_back();
+    if (doomed_.empty() && !data_cursor_.is_done) {
+      roots_cursor_ = {};
+      roots_.clear();
+    }
   } else if (!data_cursor_.is_done) {
     OTTLA_TRY(const std::vector<std::string> names, list(data_folder(log_->folder), data_cursor_));
     for (const std::string& name : names) {
-      if (const std::optional<ObjectId> object = parse_object_name(name))
+      // An object that is further ahead belongs to a cluster that has just taken the folder over.
+      const std::optional<ObjectId> object = parse_object_name(name);
+      if (object.has_value() && object->upload.version <= log_->version() + 1)
         doomed_.push_back(object_key(log_->folder, *object));
     }
   } else {

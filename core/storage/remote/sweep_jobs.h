@@ -28,8 +28,8 @@ class Sweep final : public BucketJob {
   [[nodiscard]] std::string_view name() const override { return kName; }
 
   [[nodiscard]] Scope scope() const { return scope_; }
-  // Names offsets whose objects the folder lacks. The text is empty if there are none.
-  [[nodiscard]] const std::string& missing() const { return missing_; }
+  // The range covers all offsets whose objects the folder lacks, and is empty if there are none.
+  [[nodiscard]] RemoteRange missing() const { return missing_; }
 
  private:
   // The blocks of an upload lie in consecutive objects.
@@ -53,10 +53,11 @@ class Sweep final : public BucketJob {
   std::vector<IndexEntry> unread_pages_;
   std::map<UploadId, UsedObjects> used_;
   Cursor cursor_;
-  std::string missing_;
+  RemoteRange missing_;
 };
 
-// Deletes everything in the folder of a tombstone, unless rule 5 applies to it. The committed root goes last, because
+// Deletes everything in the folder of a tombstone, unless rule 5 applies to it. That may take hours, so the rule is
+// checked again before each page of the listing. The committed root goes last, because
 // without it the next attempt would take the folder for somebody else's.
 class EmptyFolder final : public BucketJob {
  public:

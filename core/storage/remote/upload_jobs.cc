@@ -14,7 +14,17 @@ BucketResult<Job::Step> InspectFolder::advance() {
     OTTLA_TRY_DONE(list_roots(log_->folder, roots_cursor_, roots_));
     return Step::more;
   }
-  if (log_->state != RemoteLogState::owned) return find_newest();
+  if (rivals_.has_value()) {
+    OTTLA_TRY(const RootPtr rival, get_root(log_->folder, rivals_->back()));
+    log_start_ = std::max(log_start_, rival->start);
+    rivals_->pop_back();
+    return rivals_->empty() ? Step::done : Step::more;
+  }
+  if (log_->state != RemoteLogState::owned) {
+    OTTLA_TRY(const Step next, find_newest());
+    if (next == Step::done && root_ != nullptr) find_rivals();
+    return rivals_.has_value() && !rivals_->empty() ? Step::more : next;
+  }
   if (!std::ranges::contains(roots_, log_->root.upload)) return Step::done;
   root_ = committed_;
   if (root_ != nullptr) return Step::done;
@@ -49,6 +59,15 @@ BucketResult<Job::Step> InspectFolder::find_newest() {
     ++rejected_count_;
   }
   return Step::more;
+}
+
+void InspectFolder::find_rivals() {
+  constexpr size_t kRivalsMax = 8;
+  std::vector<UploadId>& rivals = rivals_.emplace(roots_);
+  std::erase_if(rivals,
+                [&](const UploadId& root) { return root == root_->upload || root.version < root_->upload.version; });
+  std::ranges::stable_sort(rivals, std::greater(), &UploadId::version);
+  rivals.resize(std::min(rivals.size(), kRivalsMax));
 }
 
 // --- EncodeObject

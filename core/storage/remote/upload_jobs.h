@@ -25,10 +25,14 @@ class InspectFolder final : public BucketJob {
   // For an owned log this is the committed root. For any other it is the root with the highest end and version whose
   // upload is complete. It is null if the folder has no such root.
   [[nodiscard]] const RootPtr& root() const { return root_; }
+  // The root with the highest end may be that of a failed upload, and its owner may have deleted records since. So this
+  // is the highest log start of all roots that are as recent.
+  [[nodiscard]] Offset log_start() const { return std::max(log_start_, root_ == nullptr ? Offset(0) : root_->start); }
 
  private:
   BucketResult<Step> advance() override;
   BucketResult<Step> find_newest();
+  void find_rivals();
 
   const RemoteLogPtr log_;
   const RootPtr committed_;
@@ -39,6 +43,9 @@ class InspectFolder final : public BucketJob {
   size_t rejected_count_ = 0;
   Cursor objects_cursor_;
   int32_t object_count_ = 0;
+  // The other recent roots that have yet to be read, once root_ is chosen.
+  std::optional<std::vector<UploadId>> rivals_;
+  Offset log_start_{0};
 };
 
 // Reads batches from a segment, checks each, and divides them into the blocks of one object. It uses only the disk.

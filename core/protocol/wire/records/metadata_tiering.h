@@ -37,6 +37,10 @@ struct RemoteLogRecord {
   Span oldest;
   String halt_reason;
   int64_t deleted_at = 0;
+  int64_t foreign_start = 0;
+  int64_t foreign_end = 0;
+  int64_t missing_start = 0;
+  int64_t missing_end = 0;
   bool is_removed = false;  // the tombstone's folder is done with
 
   static constexpr auto fields() {
@@ -57,6 +61,10 @@ struct RemoteLogRecord {
                         field<&M::oldest>(),
                         field<&M::halt_reason>(),
                         field<&M::deleted_at>(),
+                        field<&M::foreign_start>(),
+                        field<&M::foreign_end>(),
+                        field<&M::missing_start>(),
+                        field<&M::missing_end>(),
                         field<&M::is_removed>());
   }
 };

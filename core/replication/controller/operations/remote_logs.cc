@@ -42,6 +42,18 @@ ErrorCode change_live_log(Operation& operation, const RemoteLogChange& change) {
   next.leader_epoch = std::max(next.leader_epoch, changed->root.all.last_epoch) + 1;
   ++next.partition_epoch;
   add_partition(topic->id, change.log.index, next, operation.records);
+  if (changed->foreign == current->foreign || partition->replicas().size() == 1) return ErrorCode::none;
+  // The replicas may have to drop acknowledged records, as after an unclean election. Each joins the ISR again when it has.
+  const int32_t leader[] = {partition->leader.value()};
+  wire::PartitionChangeRecord unclean;
+  unclean.topic_id = topic->id;
+  unclean.partition_id = change.log.index.value();
+  unclean.leader = leader[0];
+  unclean.isr = leader;
+  unclean.eligible_leader_replicas = wire::empty;
+  unclean.leader_recovery_state = 1;
+  unclean.ottla_on_disk = 0;
+  operation.records.add(unclean);
   return ErrorCode::none;
 }
 
