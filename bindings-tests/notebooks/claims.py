@@ -109,6 +109,12 @@ def a_new_group_misses_four_records_and_starts_where_its_setting_says(offsets, c
     assert consumer.error is not None
 
 
+@after(2, "attach")
+def the_history_is_only_in_the_bucket_and_keeps_its_offsets(log, history, shop):
+    assert log.local_start_offset == log.remote_end_offset == len(shop)
+    assert [(record.offset, record.value) for record in history] == list(enumerate(shop))
+
+
 @after(2, "zero-copy")
 def records_are_copied_only_with_tls(sent):
     assert sent[False]["zero_copy"] > 10_000_000 and 0 < sent[False]["copied"] < 100_000

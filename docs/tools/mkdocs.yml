@@ -113,6 +113,7 @@ nav:
       - guides/data-frames.md
       - guides/sql.md
       - guides/connectors.md
+      - guides/tiered-storage.md
       - guides/schemas.md
       - guides/schemas-in-the-shell.md
       - guides/schema-validation.md
@@ -204,6 +205,7 @@ nav:
       - internals/replication.md
       - internals/journal.md
       - internals/quorum.md
+      - internals/tiering.md
       - internals/gray-failures.md
       - internals/self-checks.md
       - internals/share-groups.md
