@@ -119,7 +119,8 @@ void RemoteRound::adopt() {
 // contradict it if another cluster has owned the folder meanwhile. The last batch that both have tells which.
 void RemoteRound::compare_logs(const Replica& replica) {
   foreign_ = record_->foreign;
-  if (record_->is_read_only() || newest_ == nullptr || newest_->upload.end <= replica.local_start())
+  if (record_->is_read_only() || newest_ == nullptr ||
+      newest_->upload.end <= std::max(replica.local_start(), newest_start_))
     return take_over(replica);
   const Offset common_end = std::min(replica.log_end(), newest_->upload.end);
   foreign_ = {common_end, newest_->upload.end};
@@ -147,7 +148,9 @@ void RemoteRound::on_block_loaded(remote::LoadBlocks& job) {
   BytesView batches = blocks.front().batches;
   while (BatchView::first_of(batches)->last_offset() < last)
     batches = batches.from(BatchView::first_of(batches)->size());
-  if (batches.first(own.size()) != BytesView(own)) {
+  // The gap that an earlier attempt has written contradicts nothing.
+  const bool is_gap = BatchView::first_of(batches)->leader_epoch() == kNoLeaderEpoch;
+  if (!is_gap && batches.first(own.size()) != BytesView(own)) {
     foreign_.start = replica->local_start();
   } else if (foreign_.start == foreign_.end) {
     foreign_ = record_->foreign;
