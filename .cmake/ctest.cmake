@@ -42,6 +42,7 @@ function(ottla_long_test module test shallow_setting)  # and perhaps a setting f
 endfunction()
 
 ottla_long_test(core_storage_log LogHistory.random_histories_violate_no_invariant OTTLA_SEEDS=500)
+ottla_long_test(core_storage_remote TieringModel.larger_bounds OTTLA_STATES=100000)
 ottla_long_test(core_replication_raft Quorum.keeps_its_invariants_whatever_fails OTTLA_SEEDS=60)
 ottla_long_test(core_replication_raft Rules.keep_their_invariants_in_every_order OTTLA_STATES=200000)
 ottla_long_test(core_replication_replica Replication.keeps_every_acknowledged_record OTTLA_SEEDS=20)
