@@ -24,6 +24,7 @@ constexpr Section kSections[] = {
     {"Node: identity and metadata", "node_cluster.inc", SettingScope::node},
     {"Node: listeners and connections", "node_network.inc", SettingScope::node},
     {"Node: logs and topic defaults", "node_log.inc", SettingScope::node},
+    {"Node: tiered storage", "node_tiers.inc", SettingScope::node},
     {"Node: replication", "node_replication.inc", SettingScope::node},
     {"Node: groups and offsets", "node_groups.inc", SettingScope::node},
     {"Node: share groups", "node_shares.inc", SettingScope::node},

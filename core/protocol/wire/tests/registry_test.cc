@@ -60,7 +60,7 @@ TEST(Registry, finds_a_row_by_key_and_by_name) {
       EXPECT_EQ(message->flexible, api.flexible()) << message->name();
     }
   }
-  for (const int key : {-1, 4, 52, 95, 999, 1005, INT16_MIN, INT16_MAX}) {
+  for (const int key : {-1, 4, 52, 95, 999, 1999, INT16_MIN, INT16_MAX}) {
     EXPECT_EQ(find_api(static_cast<int16_t>(key)), nullptr) << key;
   }
   EXPECT_EQ(find_api("produce"), nullptr);
