@@ -172,8 +172,8 @@ TEST_F(Audit, can_write_every_array_of_every_request_that_it_records) {
     for (const wire::Field& field : schema.all()) {
       if (field.kind == wire::Kind::structure) check(*field.nested);
       using enum wire::Kind;
-      const bool is_number = field.kind == int32 || field.kind == int64;
-      EXPECT_TRUE(!field.array || field.kind == structure || is_number || field.kind == string) << field.name;
+      const bool is_scalar = field.kind == int32 || field.kind == int64 || field.kind == uuid || field.kind == string;
+      EXPECT_TRUE(!field.array || field.kind == structure || is_scalar) << field.name;
     }
   };
 #define OTTLA_SERVED(key, Name, name, order, audit) \

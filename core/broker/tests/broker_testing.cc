@@ -50,6 +50,8 @@ void BrokerHost::start() {
   options.schema_parser = &toy_parser();
   options.turn_work_max = turn_work_max;
   options.memory = memory;
+  options.bucket = bucket;
+  options.remote_layout = remote_layout;
   auto started = Broker::start(options, now_, wall_);
   if (!started.ok()) give_up(started.error().text);
   broker_ = std::move(started).value();

@@ -45,6 +45,8 @@ class BrokerHost {
   std::optional<AdminCredentials> admin;     // makes the cluster secure at the next start
   int64_t turn_work_max = kTurnWorkDefault;  // from the next start on
   MemoryBudget memory;                       // the same
+  Bucket* bucket = nullptr;                  // the same
+  remote::Layout remote_layout;              // the same
   std::function<void(BrokerListener&)> change_sasl_listener;  // the same
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   Broker& broker() { return *broker_; }

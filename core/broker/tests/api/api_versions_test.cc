@@ -33,7 +33,7 @@ TEST(ApiVersions, lists_exactly_the_served_apis) {
     EXPECT_TRUE(std::is_sorted(keys.begin(), keys.end()));
     EXPECT_THAT(keys, testing::IsSupersetOf({3, 10, 18, 19, 20, 32, 60}));
     EXPECT_THAT(keys, testing::Not(testing::Contains(testing::AnyOf(71, 72))));  // telemetry is not wanted
-    EXPECT_EQ(keys.size() + 7, supported_apis().size());                         // Our own five are left out, too.
+    EXPECT_EQ(keys.size() + 11, supported_apis().size());                        // Our own nine are left out, too.
   }
 }
 
