@@ -29,7 +29,7 @@ with another message, or passes without having a race.
 | --- | --- | ---: | ---: | ---: |
 {sets}
 These are not all of Kafka's tests. The sets leave out Connect, the tests of Kafka's internals, and the classes for a
-missing feature: Kerberos, delegation tokens, tiered storage, plugins, and the telemetry of Streams. A test with a race
+missing feature: Kerberos, delegation tokens, plugins, and the telemetry of Streams. A test with a race
 counts as failed here, so a run may pass a few more.
 
 ## Tests that fail

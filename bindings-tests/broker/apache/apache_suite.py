@@ -59,7 +59,8 @@ class Result:
 
 
 def classes_named(name):
-    return [full for full in COUNTS if f".{full}".endswith(f".{name}")]
+    """One class's full name may be the end of another's."""
+    return [name] if name in COUNTS else [full for full in COUNTS if full.endswith(f".{name}")]
 
 
 def short_name(full):

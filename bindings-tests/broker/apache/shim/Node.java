@@ -116,6 +116,19 @@ public final class Node {
             .sorted(Comparator.comparing(node -> node.id)).toList();
     }
 
+    /** The brokers of the current test that run. */
+    static List<Node> brokers() {
+        return ALL.values().stream().filter(node -> node.isRunning() && !node.isController).toList();
+    }
+
+    boolean hasBucket() {
+        return config.remoteLogManagerConfig().isRemoteStorageSystemEnabled();
+    }
+
+    Path bucket() {
+        return log.resolveSibling("bucket-" + clusterId);
+    }
+
     String quorumListener() {
         return config.controllerListenerNames().get(0);
     }

@@ -3,6 +3,7 @@ package shim;
 import static java.util.stream.Collectors.joining;
 
 import java.io.File;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,6 +53,7 @@ final class NodeSettings {
         config.originals().forEach((name, value) -> values.put(name, text(value)));
         addListeners();
         addQuorum();
+        if (node.hasBucket()) addBucket();
         for (String store : List.of("ssl.keystore", "ssl.truststore")) convertToPkcs12(store);
         if (!relays.isEmpty() || values.containsKey("sasl.enabled.mechanisms") || values.containsKey("super.users")) {
             values.merge("super.users", "User:ANONYMOUS", (others, shim) -> others + ";" + shim);
@@ -132,6 +134,13 @@ final class NodeSettings {
         values.put("node.id", text(node.id));
         values.put("process.roles", node.isController ? "controller" : "broker");
         values.put("ottla.cluster.id", node.clusterId);
+    }
+
+    /** Tests look for the files of deleted segments and topics, which Kafka renames or deletes at once. */
+    private void addBucket() throws IOException {
+        values.put("ottla.remote.url", "file:" + Files.createDirectories(node.bucket()));
+        values.put("ottla.remote.delete.delay.ms", "0");
+        values.put("log.segment.delete.delay.ms", "0");
     }
 
     private void convertToPkcs12(String store) throws Exception {

@@ -9,12 +9,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.ProducerState;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.FetchResponseData;
+import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsPartition;
+import org.apache.kafka.common.message.ListOffsetsRequestData.ListOffsetsTopic;
+import org.apache.kafka.common.message.ListOffsetsResponseData.ListOffsetsPartitionResponse;
 import org.apache.kafka.common.message.MetadataResponseData;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponsePartition;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
@@ -23,6 +27,8 @@ import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 import org.apache.kafka.common.requests.FetchRequest;
 import org.apache.kafka.common.requests.FetchResponse;
+import org.apache.kafka.common.requests.ListOffsetsRequest;
+import org.apache.kafka.common.requests.ListOffsetsResponse;
 import org.apache.kafka.common.requests.MetadataRequest;
 import org.apache.kafka.common.requests.MetadataResponse;
 import org.apache.kafka.server.IntegrationTestUtils;
@@ -32,6 +38,7 @@ record Requests(Node node) {
     private static final int TIMEOUT_MS = 30_000;
     private static final int POLL_MS = 50;
     private static final short LAST_FETCH_BY_NAME = 12;
+    private static final short FIRST_LIST_OFFSETS_WITH_TIERS = 9;
 
     private Node broker() {
         if (!node.isController && node.isRunning()) return node;
@@ -78,9 +85,27 @@ record Requests(Node node) {
 
     /** The value that the broker applies. */
     String setting(String name) throws Exception {
-        var resource = new ConfigResource(ConfigResource.Type.BROKER, String.valueOf(broker().id));
+        return settings(ConfigResource.Type.BROKER, String.valueOf(broker().id)).get(name);
+    }
+
+    Map<String, String> settings(ConfigResource.Type type, String name) throws Exception {
+        var resource = new ConfigResource(type, name);
         try (Admin admin = broker().admin()) {
-            return admin.describeConfigs(List.of(resource)).all().get().get(resource).get(name).value();
+            return admin.describeConfigs(List.of(resource)).all().get().get(resource).entries().stream()
+                .filter(entry -> entry.value() != null).collect(toMap(ConfigEntry::name, ConfigEntry::value));
+        }
+    }
+
+    /** What the node's own replica says, even if it is a follower. */
+    ListOffsetsPartitionResponse listOffset(TopicPartition id, long timestamp) throws Exception {
+        var wanted = new ListOffsetsPartition().setPartitionIndex(id.partition()).setTimestamp(timestamp);
+        var request = ListOffsetsRequest.Builder
+            .forReplica(FIRST_LIST_OFFSETS_WITH_TIERS, ListOffsetsRequest.DEBUGGING_REPLICA_ID)
+            .setTargetTimes(List.of(new ListOffsetsTopic().setName(id.topic()).setPartitions(List.of(wanted))));
+        for (long deadline = System.currentTimeMillis() + TIMEOUT_MS;; Thread.sleep(POLL_MS)) {
+            var partition = this.<ListOffsetsResponse>send(request).topics().get(0).partitions().get(0);
+            if (partition.errorCode() == 0) return partition;
+            if (System.currentTimeMillis() > deadline) throw Errors.forCode(partition.errorCode()).exception();
         }
     }
 

@@ -2,6 +2,8 @@ package shim;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.stream.Collectors.toMap;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.EARLIEST_LOCAL_TIMESTAMP;
+import static org.apache.kafka.common.requests.ListOffsetsRequest.EARLIEST_TIMESTAMP;
 import static shim.Fake.UNKNOWN;
 
 import java.io.File;
@@ -20,6 +22,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.acl.AclBinding;
 import org.apache.kafka.common.acl.AclBindingFilter;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.message.CreateAclsRequestData;
 import org.apache.kafka.common.message.DeleteAclsRequestData;
@@ -38,6 +41,7 @@ import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.metadata.LeaderAndIsr;
 import org.apache.kafka.metadata.LeaderRecoveryState;
 import org.apache.kafka.server.BrokerLifecycleManager;
+import org.apache.kafka.server.HostedPartition;
 import org.apache.kafka.server.authorizer.AclCreateResult;
 import org.apache.kafka.server.authorizer.AclDeleteResult;
 import org.apache.kafka.server.authorizer.Authorizer;
@@ -131,6 +135,8 @@ final class ServerObjects {
             case "getLog", "localLog" -> log(id, requests.replica(id).isPresent() || folder(id).isPresent());
             case "onlinePartition" -> Option.apply(
                 requests.replica(id).filter(found -> node.isRunning()).map(found -> partition(id, found)).orElse(null));
+            case "getPartition" -> requests.replica(id).isEmpty() ? new HostedPartition.None<>()
+                : new HostedPartition.Online<>(partition(id, requests.replica(id).get()));
             case "producerStateManagerConfig" -> new ProducerStateManagerConfig(
                 Integer.parseInt(requests.setting("producer.id.expiration.ms")), true);
             case "initialDefaultConfig" ->
@@ -163,7 +169,11 @@ final class ServerObjects {
         if (!exists) return Option.empty();
         return Option.apply(Fake.of(UnifiedLog.class, (method, arguments) -> switch (method) {
             case "dir" -> folder(id).map(Object.class::cast).orElse(UNKNOWN);
-            case "logStartOffset" -> requests.fetchAtEnd(id).logStartOffset();
+            case "config" -> new LogConfig(requests.settings(ConfigResource.Type.TOPIC, id.topic()));
+            // A fetch takes too long for the tests of tiered storage, which look between a write and the next upload.
+            case "logStartOffset" -> node.hasBucket() ? requests.listOffset(id, EARLIEST_TIMESTAMP).offset()
+                : requests.fetchAtEnd(id).logStartOffset();
+            case "localLogStartOffset" -> requests.listOffset(id, EARLIEST_LOCAL_TIMESTAMP).offset();
             case "logEndOffset", "highWatermark" -> requests.fetchAtEnd(id).highWatermark();
             case "producerStateManager" -> Fake.of(ProducerStateManager.class, "activeProducers", (name, none) ->
                 requests.producers(id).stream().collect(toMap(ProducerState::producerId, ServerObjects::entry)));

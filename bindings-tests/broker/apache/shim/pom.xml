@@ -63,6 +63,10 @@
       <version>${kafka}</version><classifier>test</classifier>
     </dependency>
     <dependency>
+      <groupId>org.apache.kafka</groupId><artifactId>kafka-storage-api</artifactId>
+      <version>${kafka}</version><classifier>test</classifier>
+    </dependency>
+    <dependency>
       <groupId>org.apache.kafka</groupId><artifactId>kafka-raft</artifactId>
       <version>${kafka}</version><classifier>test</classifier>
     </dependency>
