@@ -224,7 +224,7 @@ void Reader::read_ahead(const Source& source, Offset from) {
   constexpr size_t kSpareThreadCount = 2;
   const Offset end = std::min(source.local_start, source.remote->end());
   int64_t ahead_size = 0;
-  for (Offset offset = from; offset < end && ahead_size < (kRequestsMax - 1) * request_size();) {
+  for (Offset offset = from; offset < end && ahead_size < kRequestsMax * request_size();) {
     if (const Item* item = find_block(source, offset)) {
       // Tiny blocks count for more than their size, which bounds this loop.
       ahead_size += std::max(std::ssize(item->block->block.batches), options_.layout.block_size / 4);

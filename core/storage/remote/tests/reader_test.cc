@@ -126,6 +126,15 @@ TEST(RemoteReader, reads_ahead_of_a_sequential_reader_with_one_request_for_four_
   EXPECT_EQ(running_max, 4U);
 }
 
+TEST(RemoteReader, replaces_a_finished_load_as_soon_as_its_first_block_is_read) {
+  ReaderHost host;
+  host.folder.upload(160);
+  for (int64_t offset = 0; offset < 120;) {
+    offset = host.check(offset, host.read(offset));
+    EXPECT_EQ(host.jobs.size(), 4U) << offset;
+  }
+}
+
 TEST(RemoteReader, serves_a_seek_with_one_request_once_it_has_the_index) {
   ReaderHost host;
   host.folder.page_entry_count = 16;
