@@ -627,3 +627,17 @@ def test_the_console_works_with_apache_kafka(tmp_path, open_tab):
             tab.go(path).sees(text).audit()
         tab.go("/topics/orders").click("Delete").fill(confirm="orders").submit("ottla topic delete", "is deleted")
         tab.page.close()  # it would poll the stopped console while Kafka shuts down
+
+
+def test_a_tiered_topic_shows_both_tiers_and_an_attached_one_offers_no_writes(open_tab, tmp_path):
+    with ottla.Cluster(settings={"ottla.remote.url": f"file:{tmp_path}", "ottla.remote.upload.ms": 0}) as cluster:
+        cluster.create_topic("clicks", settings={"remote.storage.enable": True}).send_many([b"tea"] * 5)
+        eventually(lambda: cluster.admin.describe_remote_logs()[0].remote_end_offset == 5)
+        cluster.admin.attach_topic("history", source="clicks")
+        tab = open_tab(cluster.console().url).go("/topics").sees("In the bucket", within="thead")
+        tab.go("/topics/clicks").sees("tiered", within="header").sees("0 to 4", "owned", within="tbody").audit()
+        tab.click("Delete").sees("in the bucket after", within="dialog").click("Cancel", within="dialog")
+        tab.go("/topics/history").sees("attached, read-only", within="header")
+        tab.page.get_by_role("button", name="Produce").click(force=True)
+        tab.sees("The topic is attached read-only", within="#toasts")
+        tab.click("Delete").sees("Its records stay in the bucket", within="dialog")

@@ -30,7 +30,7 @@ ROUTES = {
     **dict.fromkeys(["list_users", "view_subjects"], ({}, 200)),
     **dict.fromkeys(["list_queries", "list_quotas"], ({}, 403)),
     "can_stop": ({"nodes": [1]}, 409),  # it cannot tell without the settings of `open`
-    **dict.fromkeys(["describe_topics", "metadata"], ({"topics": ["secret"]}, 403)),
+    **dict.fromkeys(["describe_topics", "metadata", "describe_remote_logs"], ({"topics": ["secret"]}, 403)),
     **dict.fromkeys(["view_topic", "read_records", "find_or_create_topic"], ({"topic": "secret"}, 403)),
     "view_topic_groups": ({"topic": "secret"}, 200),
     "list_offsets": ({"topics": ["secret"], "timestamps": ["latest"]}, 403),
@@ -69,6 +69,9 @@ IDLE_CHANGES = {
     "elect_leaders": ({"topic": "secret"}, 403, 200),
     "recopy_replica": ({"topic": "open", "partition": 9, "broker": 1}, 403, 404),
     "revive_jobs": ({"group": "none"}, 403, 404),
+    "list_remote_topics": ({}, 403, 409),  # these nodes have no bucket
+    "attach_topic": ({"topic": "history"}, 403, 409),
+    "take_over_topic": ({"topic": "open"}, 403, 400),
     "abort_transaction": ({"id": "none"}, 403, 404),
     "fault/kill": ({"node": 1}, 403, 403),
 }

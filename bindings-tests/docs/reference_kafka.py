@@ -31,6 +31,7 @@ METRIC_SECTIONS = {  # the first pattern that matches a name takes it
     "Groups and transactions": "ottla_(group|streams|transaction)",
     "Share groups": "ottla_share",
     "Mirrors": "ottla_mirror",
+    "Tiered storage": "ottla_remote",
     "Quotas": "ottla_quota",
     "Repair and balance": "ottla_(scrub|replicas_(damaged|repaired)|loss|balance|nodes_dead)",
     "Logs and disks": "ottla_(log|journal|cleaner|replicas|segment|sync|disk|directories)",
@@ -56,9 +57,11 @@ client takes the highest version that both sides know. [ACLs](acls.md) says what
 | API | Key | Versions |
 | --- | ---: | --- |
 {served}
-Ottla has five requests of its own, with keys from 1000 on: [MirrorAppend](../internals/mirror.md#the-broker),
-[DescribeConditions, Scrub and RecopyReplica](../internals/self-checks.md), and
-[ReviveRecords](../internals/share-groups.md#reviving-records). They are listed only for Ottla's client.
+Ottla has nine requests of its own, with keys from 1000 on: [MirrorAppend](../internals/mirror.md#the-broker),
+[DescribeConditions, Scrub and RecopyReplica](../internals/self-checks.md),
+[ReviveRecords](../internals/share-groups.md#reviving-records), and [DescribeRemoteLogs, ListRemoteTopics,
+AttachRemoteTopic and TakeOverRemoteTopic](../internals/tiering.md#attach-and-take-over). They are listed only for
+Ottla's client.
 
 ## Not served
 

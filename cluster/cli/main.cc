@@ -69,6 +69,7 @@ int run(int argc, char** argv) {
   ottla::cli::add_mirror_command(program, exit_code);
   ottla::cli::add_backup_command(program, exit_code);
   ottla::cli::add_restore_command(program);
+  ottla::cli::add_tier_command(program);
   ottla::cli::add_quorum_command(program);
   ottla::cli::add_upgrade_command(program);
   ottla::cli::add_topic_command(program);

@@ -25,6 +25,7 @@ from ottla._client.range import Range
 from ottla._client.record import Record
 from ottla._client.settings import SettingValue
 from ottla._client.subject import Subject
+from ottla._client.tiering import RemoteLog, RemoteTopic
 from ottla._client.topic import PartitionState, Topic
 from ottla._client.transactions import Transaction, TransactionalProducer
 from ottla._cluster.console import Console
@@ -103,6 +104,8 @@ __all__ = [
     "RecordMetadata",
     "Records",
     "RegistryError",
+    "RemoteLog",
+    "RemoteTopic",
     "RequestLog",
     "RevivedJobs",
     "Schema",

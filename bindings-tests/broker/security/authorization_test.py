@@ -45,6 +45,9 @@ how to add ACLs.
 * Ottla's own requests DescribeConditions and Scrub need DESCRIBE on the cluster. Starting a scrub, and RecopyReplica,
   need ALTER on it.
 * Ottla's own request ReviveRecords needs READ on the group and on the topic.
+* Ottla's own request DescribeRemoteLogs needs DESCRIBE on the topic. ListRemoteTopics, AttachRemoteTopic and
+  TakeOverRemoteTopic need ALTER on the cluster, because the bucket may hold the topics of other clusters. An attach
+  also needs CREATE on the new topic or on the cluster.
 
 ## Operations by request
 

@@ -251,7 +251,7 @@ def test_features_are_described_and_kept(node):
         "metadata.version": "4.3-IV0",
         "group.version": "1",
         "transaction.version": "2",
-        "ottla.version": "2",
+        "ottla.version": "3",
         "share.version": "2",
         "streams.version": "1",
     }

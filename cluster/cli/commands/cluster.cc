@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "cluster/cli/admin/moves.h"
+#include "cluster/cli/admin/tiers.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "cluster/clients/admin/diagnosis.h"
@@ -101,7 +102,7 @@ void print_partitions(const ClusterDescription& info, bool all) {
   rows.print(table, "partitions, those with problems first");
 }
 
-void print_text(const ClusterDescription& info, const ClusterCommandOptions& options) {
+void print_text(const ClusterDescription& info, const admin::RemoteLogs& tiers, const ClusterCommandOptions& options) {
   const std::vector<NodeInfo> nodes = info.nodes();
   std::printf("Cluster %s: %s, %s, %s.\n", info.id.c_str(), count_text(nodes.size(), "node").c_str(),
               count_text(info.topic_count, "topic").c_str(), count_text(info.partitions.size(), "partition").c_str());
@@ -110,6 +111,7 @@ void print_text(const ClusterDescription& info, const ClusterCommandOptions& opt
   }
   print_nodes(info, nodes, options.all);
   if (options.partitions && !info.partitions.empty()) print_partitions(info, options.all);
+  print_tier_totals(tiers);
   if (info.quorum && !info.quorum->balancer_status.empty())
     std::printf("\n%s", wrapped("", info.quorum->balancer_status).c_str());
   const std::vector<admin::Diagnosis> diagnoses = admin::diagnose(info);
@@ -143,14 +145,20 @@ int show_cluster(const ClusterCommandOptions& options) {
   const auto health_of = [](const ClusterDescription& cluster) {
     return admin::health_of(cluster, admin::diagnose(cluster));
   };
+  admin::RemoteLogs tiers;
   ClusterDescription info = ask_until(
-      options, [](ClusterClient& client) { return client.call(admin::inspect_cluster); },
+      options,
+      [&](ClusterClient& client) {
+        ClusterDescription cluster = client.call(admin::inspect_cluster);
+        if (!options.json) tiers = find_tiers(client, {});
+        return cluster;
+      },
       [&](const ClusterDescription& cluster) {
         return !options.wait_s || cluster.hides_quorum || health_of(cluster) == healthy;
       });
   for (const auto& [id, endpoint] : info.endpoints_of_live_brokers()) info.unresolved_hosts.insert(endpoint.host);
   std::erase_if(info.unresolved_hosts, [](const std::string& host) { return look_up(host, 0).ok(); });
-  options.json ? print_json(info) : print_text(info, options);
+  options.json ? print_json(info) : print_text(info, tiers, options);
   if (!options.check && !options.wait_s) return info.quorum || info.hides_quorum ? kCheckPassed : kCheckHasNoAnswer;
   const admin::Health health = health_of(info);
   if (health == unknown) {

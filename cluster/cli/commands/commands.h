@@ -70,6 +70,7 @@ void add_scrub_command(CLI::App& program, int& exit_code);
 void add_mirror_command(CLI::App& program, int& exit_code);
 void add_backup_command(CLI::App& program, int& exit_code);
 void add_restore_command(CLI::App& program);
+void add_tier_command(CLI::App& program);
 void add_upgrade_command(CLI::App& program);
 void add_report_command(CLI::App& program);
 void add_quorum_command(CLI::App& program);

@@ -20,6 +20,7 @@
 #include "cluster/cli/output.h"
 #include "cluster/cli/profiles.h"
 #include "cluster/clients/admin/groups.h"
+#include "cluster/clients/admin/tiering.h"
 #include "core/foundation/model/settings.h"
 
 namespace ottla::cli {
@@ -138,6 +139,18 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
   }
 }
 
+void add_bucket_topics(const CommandLine& line, Candidates& candidates) {
+  constexpr auto list_briefly =
+      +[](admin::Admin admin) { return admin::list_remote_topics(admin.within(Duration::from_s(2)).once()); };
+  try {
+    for (const admin::RemoteTopicInfo& topic : ClusterClient(line.connection()).call(list_briefly).topics) {
+      if (!topic.name.empty() && (candidates.empty() || candidates.back().word != topic.name))
+        candidates.push_back({topic.name, ""});
+    }
+  } catch (const CommandError&) {  // NOLINT(bugprone-empty-catch): without a bucket there is nothing to complete
+  }
+}
+
 void add_subjects(const CommandLine& line, Candidates& candidates) {
   try {
     const ConnectionOptions options = line.connection();
@@ -153,7 +166,7 @@ SettingScope scope_of(const CommandLine& line) {
   const std::string& command = line.command->get_name();
   if (command == "produce" || line.command->get_parent()->get_name() == "profile") return SettingScope::producer;
   if (command == "consume" || command == "work") return SettingScope::consumer;
-  if (command == "create") return SettingScope::topic;
+  if (command == "create" || command == "attach") return SettingScope::topic;
   if (line.given.empty() || line.given[0] == "node") return SettingScope::node;
   return line.given[0] == "group" ? SettingScope::group : SettingScope::topic;
 }
@@ -177,6 +190,8 @@ void add_values(const CommandLine& line, const CLI::Option& option, Candidates& 
     add_settings(scope_of(line), candidates);
   } else if (name == "TOPIC" || name == "GROUP") {
     add_names(line, name == "GROUP", candidates);
+  } else if (name == "SOURCE" && line.command->get_name() == "attach") {
+    add_bucket_topics(line, candidates);
   } else if (name == "PROFILE") {
     for (const std::string& profile : profile_names()) candidates.push_back({profile, ""});
   } else if (name == "SUBJECT") {

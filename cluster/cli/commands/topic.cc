@@ -16,6 +16,7 @@
 #include <memory>
 
 #include "cluster/cli/admin/moves.h"
+#include "cluster/cli/admin/tiers.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/output.h"
 #include "cluster/cli/positions.h"
@@ -126,6 +127,7 @@ void describe_topics(const TopicOptions& options) {
   for (auto next = shown.begin(); const size_t row : rows) info.partitions[row] = std::move(*next++);
   if (info.partitions.empty()) return void(std::puts("There are no topics."));
   print_text(info, rows, options.all);
+  print_tiered_topics(find_tiers(client, options.topics), options.all);
   print_topic_diagnoses(info);
 }
 
@@ -216,7 +218,10 @@ void delete_topic_records(const TopicOptions& options) {
 }
 
 void add_delete_commands(CLI::App& command, const std::shared_ptr<TopicOptions>& options) {
-  CLI::App* topics = add_action(command, "delete", "Deletes topics with all their records.", options, delete_topics);
+  CLI::App* topics = add_action(command, "delete",
+                                "Deletes topics with all their records. Those in the bucket are deleted after "
+                                "ottla.remote.delete.delay.ms, and never if the topic is only attached.",
+                                options, delete_topics);
   topics->add_option(kTopicArgument, options->topics, "The topics.")->required();
   topics->add_flag("--if-exists", options->if_needed, "Do not fail if a topic does not exist.");
   topics->add_flag("--yes", options->yes, "Do not ask for confirmation before deleting an internal topic.");

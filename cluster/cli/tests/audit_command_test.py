@@ -162,10 +162,12 @@ def columns(entries, *names):
 
 def test_each_api_that_changes_the_cluster_is_audited_and_has_a_request_here():
     own = {"MirrorAppend", "DescribeConditions", "Scrub", "RecopyReplica", "ReviveRecords"}
+    own |= {"DescribeRemoteLogs", "ListRemoteTopics", "AttachRemoteTopic", "TakeOverRemoteTopic"}
     assert set(TABLE) - set(protocol.SERVED) == own
     audited_apis = {api for api, audit in TABLE.items() if audit == "change"}
-    # self_checks_test.py sends RecopyReplica, and finds its entry. dead_letters_test.py does so for ReviveRecords.
-    assert audited_apis == {*CHANGES, "RecopyReplica", "ReviveRecords"}
+    # self_checks_test.py sends RecopyReplica, and finds its entry. dead_letters_test.py does so for ReviveRecords,
+    # and tier_command_test.py for the last two.
+    assert audited_apis == {*CHANGES, "RecopyReplica", "ReviveRecords", "AttachRemoteTopic", "TakeOverRemoteTopic"}
     assert {api for api in TABLE if re.search("Create|Delete|Alter|Remove|Unregister", api)} <= audited_apis
     for api, key in protocol.SERVED.items():
         (handler,) = ROOT.glob(f"core/broker/api/{key:02}_*.cc")

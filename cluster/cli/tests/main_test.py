@@ -7,7 +7,7 @@ import pytest
 from harness.cli import OTTLA, ottla
 
 COMMANDS = (
-    "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore,"
+    "node, run, produce, consume, work, cluster, console, balance, scrub, mirror, backup, restore, tier,"
     " quorum, upgrade, topic, schema, group,"
     " config, transaction, health, invite, ca, user, acl, audit, quota, report, fault, demo, log, wire,"
     " profile, completion, sql, source, sink, verify, sim"
@@ -115,6 +115,7 @@ CLIENT_COMMANDS = [
     "scrub",
     "mirror status",
     "backup archive",
+    "tier list",
     "upgrade",
     "topic list",
     "schema list",

@@ -89,17 +89,7 @@ Future<std::optional<QuorumInfo>> ask_for_quorum(Admin admin) {
 
 // Nothing if the quorum has no leader.
 Future<std::optional<QuorumInfo>> describe_quorum(Admin admin) {
-  return admin.retry<std::optional<QuorumInfo>>([](Admin once) {
-    const auto chosen = std::make_shared<Admin>(once);
-    const auto has_node = [chosen] {
-      if (chosen->node == kNoBroker) chosen->node = chosen->scheduler->client().network().any_ready_broker();
-      return chosen->node != kNoBroker;
-    };
-    return once.scheduler->wait(once.within(once.request_timeout).deadline, has_node).then([chosen](Done) {
-      if (chosen->node == kNoBroker) throw Error(ErrorCode::timed_out, "the cluster does not respond");
-      return ask_for_quorum(*chosen);
-    });
-  });
+  return admin.retry<std::optional<QuorumInfo>>([](Admin once) { return with_node(once).then(ask_for_quorum); });
 }
 
 void add_machines(const ClusterDescription& cluster, QuorumInfo& quorum) {
@@ -355,6 +345,18 @@ Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster
         }
         return std::move(cluster);
       });
+}
+
+Future<Admin> with_node(Admin admin) {
+  const auto chosen = std::make_shared<Admin>(admin);
+  const auto has_node = [chosen] {
+    if (chosen->node == kNoBroker) chosen->node = chosen->scheduler->client().network().any_ready_broker();
+    return chosen->node != kNoBroker;
+  };
+  return admin.scheduler->wait(admin.within(admin.request_timeout).deadline, has_node).then([chosen](Done) {
+    if (chosen->node == kNoBroker) throw Error(ErrorCode::timed_out, "the cluster does not respond");
+    return *chosen;
+  });
 }
 
 // It waits only for a majority of them, so a broker that hangs delays nothing.

@@ -119,6 +119,8 @@ Future<ClusterDescription> describe_brokers(Admin admin);
 Future<ClusterDescription> fetch_min_isr(Admin admin, ClusterDescription cluster,
                                          const std::function<bool(const PartitionInfo&)>& is_needed);
 
+// Returns a copy that names its node. If the Admin names none, that is the first broker with a connection.
+Future<Admin> with_node(Admin admin);
 // Asks up to five brokers and returns the one with the newest metadata, or kNoBroker if none responds. A broker that is
 // cut off from the controller still serves stale metadata. Apache Kafka's brokers do not report the age of their
 // metadata, so they all count as equal.

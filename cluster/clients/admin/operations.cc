@@ -14,6 +14,7 @@
 #include "cluster/clients/admin/revival.h"
 #include "cluster/clients/admin/scrub.h"
 #include "cluster/clients/admin/settings.h"
+#include "cluster/clients/admin/tiering.h"
 #include "cluster/clients/admin/transactions.h"
 #include "cluster/clients/admin/upgrade.h"
 
@@ -108,6 +109,18 @@ auto run_balance(Admin admin, bool is_dry_run, bool waits) {
 
 auto run_drain(Admin admin, const std::set<int32_t>& nodes, bool is_dry_run, bool waits) {
   return run_moves(admin, {.drained = nodes}, is_dry_run, waits);
+}
+
+// The caller's timeout ends the wait before this does.
+constexpr Duration kTieringPatience = Duration::from_s(24 * 3600);
+
+auto run_attach_topic(Admin admin, const std::string& topic, const std::string& source, const std::string& source_id,
+                      std::optional<int16_t> factor, const Changes& settings) {
+  return attach_topic(admin, {topic, source, source_id, factor.value_or(-1), settings}, kTieringPatience);
+}
+
+auto run_take_over_topic(Admin admin, const std::string& topic) {
+  return take_over_topic(admin, topic, kTieringPatience);
 }
 
 auto run_group_members(Admin admin, const std::string& name) {
@@ -212,6 +225,11 @@ constexpr Operation kOperations[] = {
     change<"scrub", scrub, Texts<"topics">>(),
     change<"recopy_replica", recopy_replica, Text<"topic">, Required<Number<"partition">>,
            Required<Number<"broker">>>(),
+    query<"describe_remote_logs", describe_remote_logs, Texts<"topics">>(),
+    query<"list_remote_topics", list_remote_topics>(),
+    change<"attach_topic", run_attach_topic, Text<"topic">, Text<"source", "">, Text<"sourceId", "">, Factor,
+           TextsByName<"settings">>(),
+    change<"take_over_topic", run_take_over_topic, Text<"topic">>(),
     query<"list_groups", fetch_groups>(),
     query<"describe_group", fetch_group, Text<"group">>(),
     query<"group_members", run_group_members, Text<"group">>(),

@@ -108,8 +108,9 @@ Future<Done> delete_records_at(Admin admin, Route route, const std::string& topi
       [topic](const wire::DeleteRecordsResponse& response) {
         for (const auto& partition : only_result(response.topics, "topic " + topic).partitions) {
           if (error_from_wire(partition.error_code) == ErrorCode::policy_violation)
-            throw Error(ErrorCode::policy_violation,
-                        "topic " + topic + " does not allow deleting records: it is compact-only, or a mirror");
+            throw Error(
+                ErrorCode::policy_violation,
+                "topic " + topic + " does not allow deleting records: it is compact-only, a mirror, or attached");
           check_topic_code(partition.error_code, topic);
         }
         return Done();

@@ -5,6 +5,7 @@
 #include "cluster/clients/admin/diagnosis.h"
 #include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/moves.h"
+#include "cluster/clients/admin/tiering.h"
 #include "cluster/server/console/api.h"
 #include "cluster/server/console/records/scan.h"
 #include "core/foundation/model/limits/console.h"
@@ -43,12 +44,17 @@ struct TopicRow : admin::TopicSummary {
   bool is_internal = false;
   // The size includes all replicas of the topic.
   std::optional<int64_t> size{};
+  // Only a tiered topic has this one.
+  std::optional<int64_t> remote_size{};
   std::optional<int64_t> records{};  // offsets between the starts and the ends
   std::optional<int64_t> end_sum{};
 
   [[nodiscard]] Fields fields() const {
-    return TopicSummary::fields() +
-           Fields{{"internal", is_internal}, {"bytes", size}, {"records", records}, {"endOffsetSum", end_sum}};
+    return TopicSummary::fields() + Fields{{"internal", is_internal},
+                                           {"bytes", size},
+                                           {"remoteBytes", remote_size},
+                                           {"records", records},
+                                           {"endOffsetSum", end_sum}};
   }
 };
 
@@ -85,6 +91,19 @@ void add_sizes(Call& call, const Metadata& metadata, std::span<TopicRow> rows, D
   }
   for (TopicRow& row : rows) {
     if (sizes.contains(row.name)) row.size = sizes[row.name];
+  }
+}
+
+void add_remote_sizes(Call& call, std::span<TopicRow> rows, Duration patience) {
+  std::vector<std::string> names;
+  for (const TopicRow& row : rows) names.push_back(row.name);
+  if (names.empty()) return;
+  const admin::RemoteLogs logs = call.read(
+      [&](Admin admin) { return admin::fetch_remote_logs(admin.within(patience * 4), names).ignore_errors(); });
+  std::map<std::string_view, int64_t> sizes;
+  for (const admin::RemoteLogInfo& log : logs) sizes[log.partition.topic] += log.remote_size;
+  for (TopicRow& row : rows) {
+    if (sizes.contains(row.name)) row.remote_size = sizes[row.name];
   }
 }
 
@@ -246,6 +265,7 @@ Json view_topics(Call& call, const std::string& filter, bool shows_internal, con
   const Rows page(first, count, rows.size());
   const std::span<TopicRow> shown = std::span(rows).subspan(page.first, page.end - page.first);
   if (sort != "size") add_sizes(call, metadata, shown, patience);
+  add_remote_sizes(call, shown, patience);
   add_record_counts(call, metadata, shown, patience);
   return Fields{{"total", rows.size()}, {"hidden", hidden_count}, {"topics", shown}};
 }

@@ -7,19 +7,21 @@ from typing import Any, Literal
 
 from ottla._client.client import Client
 from ottla._client.settings import SettingValue, changes_of
+from ottla._client.tiering import RemoteLog, RemoteTopic, remote_logs_of, remote_topics_of
 from ottla._common.hints import AttributeHints
 from ottla._common.sync import blocking
-from ottla._common.validation import TopicOrName, topic_name
+from ottla._common.validation import TopicOrName, check_int, topic_name
 
 _Kind = Literal["topic", "group", "node", "logger"]
 _Entity = Mapping[str, "str | None"]
 
 
 class Admin(AttributeHints):
-    """Admin operations on nodes, replicas, settings, users, ACLs, quotas and transactions.
+    """Admin operations on nodes, replicas, tiered storage, settings, users, ACLs, quotas and transactions.
 
     Get it from the `admin` attribute of a `Connection` or a `Cluster`. Each method is named after its operation in
-    docs/reference/admin.md, and returns the same JSON that the `ottla` command prints.
+    docs/reference/admin.md, and returns the same JSON that the `ottla` command prints. Those for tiered storage return
+    lists of named tuples, which `print` and a notebook show as tables.
 
     >>> kafka.admin.describe_cluster()["health"]
     'healthy'
@@ -176,6 +178,67 @@ class Admin(AttributeHints):
         It returns when the broker has begun. The broker keeps its old files. Another replica must be in sync.
         """
         await self._client.admin("recopy_replica", topic=topic_name(topic), partition=partition, broker=broker)
+
+    # --- Tiered storage
+
+    @blocking
+    async def describe_remote_logs(self, *topics: TopicOrName) -> list[RemoteLog]:
+        """Returns both tiers of each partition of these topics, or of all topics, like `ottla tier describe`.
+
+        A topic that is not tiered has no entries.
+
+        >>> kafka.admin.describe_remote_logs()
+        []
+        """
+        return remote_logs_of(await self._client.admin("describe_remote_logs", topics=topics))
+
+    @blocking
+    async def list_remote_topics(self, *, timeout: float = 60) -> list[RemoteTopic]:
+        """Returns the topics in the cluster's bucket, whichever cluster wrote them, like `ottla tier list`."""
+        return remote_topics_of(await self._client.admin("list_remote_topics", timeout))
+
+    @blocking
+    async def attach_topic(
+        self,
+        name: TopicOrName,
+        *,
+        source: str | None = None,
+        source_id: str | None = None,
+        replication_factor: int | None = None,
+        settings: Mapping[str, SettingValue] | None = None,
+        timeout: float = 60,
+    ) -> list[RemoteLog]:
+        """Creates a read-only topic from a topic in the bucket, like `ottla tier attach`, and returns its partitions.
+
+        It returns when the history can be read. The topic has the same offsets as its source, and follows the source's
+        uploads. Nothing is copied. If the topic is attached to that source already, nothing changes.
+
+        name        the topic's name in this cluster
+        source      its name in the bucket; by default `name`, or any name if `source_id` is given
+        source_id   its id in the bucket, which is needed if several topics there have the same name
+        settings    replace those of the source. A value of None restores the default
+        """
+        check_int("replication_factor", replication_factor, 1)
+        attached = await self._client.admin(
+            "attach_topic",
+            timeout,
+            topic=topic_name(name),
+            source=source,
+            sourceId=source_id,
+            replicationFactor=replication_factor,
+            settings=changes_of(settings or {}),
+        )
+        return remote_logs_of(attached)
+
+    @blocking
+    async def take_over_topic(self, name: TopicOrName, *, timeout: float = 60) -> int:
+        """Makes this cluster the owner of a topic's attached and halted partitions, like `ottla tier take-over`.
+
+        It waits until that is done, and returns the number of these partitions. Stop the former owner first: its
+        partitions halt, and the records that it has not uploaded never reach this cluster. To bring back a deleted
+        topic, attach it and take it over.
+        """
+        return int((await self._client.admin("take_over_topic", timeout, topic=topic_name(name)))["takenOver"])
 
     # --- Settings and quotas
 

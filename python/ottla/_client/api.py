@@ -174,6 +174,8 @@ class ClientApi(AttributeHints):
         It first waits up to two seconds for the records that this connection has sent. If any producer still holds a
         record for the topic afterwards and the cluster auto-creates topics, the topic is created again.
 
+        A tiered topic's records leave the bucket after ottla.remote.delete.delay.ms, and never if it is only attached.
+
         >>> orders = kafka.create_topic("orders")
         >>> kafka.delete_topic(orders)
         >>> kafka.topics()

@@ -5,7 +5,7 @@ import { ApiError, call, sleep } from "../api.js";
 import { control, openDialog, valuesOf } from "../dialog.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
-import { badge, button, commandLine, denial, empty, json, meter, notice, prose, scrolling, toast } from "../ui.js";
+import { badge, button, commandLine, empty, json, meter, notice, prose, scrolling, toast } from "../ui.js";
 import { produce } from "./produce.js";
 
 const FILTERS = ["text", "key", "header", "pattern", "field"];
@@ -82,8 +82,8 @@ function csvLine(record) {
   return `${record.partition},${record.offset},${record.timestamp},${record.aborted ? "aborted" : (record.marker ?? "")},${[textOf(record.key), textOf(record.value), headers].map(cell)}\r\n`;
 }
 
-/** @param {import("../page.js").Page} page @param {string} topic @param {import("../page.js").Watch} permissions */
-export default function records(page, topic, permissions) {
+/** @param {import("../page.js").Page} page @param {string} topic @param {() => string} writeDenial */
+export default function records(page, topic, writeDenial) {
   /** @type {any} The search that the page shows. */
   let search = null;
   /** @type {any} The record that is open, read in full. */
@@ -423,7 +423,7 @@ export default function records(page, topic, permissions) {
     if (!record) return error ? notice("warn", error) : h("p", "Loading…");
     const again = {
       kind: "small",
-      denied: record.marker ? "Only a coordinator writes markers." : denial(permissions, "topic", "WRITE"),
+      denied: record.marker ? "Only a coordinator writes markers." : writeDenial(),
     };
     return h(
       "div.record",
@@ -566,8 +566,8 @@ export default function records(page, topic, permissions) {
               ? empty(last.cursor === null ? "No record matches." : "No record has matched so far.")
               : empty(
                   "There are no records here yet.",
-                  "Produce one with the button above, or from a shell:",
-                  commandLine(`echo hello | ${format.command("produce", topic)}`),
+                  !writeDenial() && "Produce one with the button above, or from a shell:",
+                  !writeDenial() && commandLine(`echo hello | ${format.command("produce", topic)}`),
                 ),
       last?.cursor &&
         !running &&

@@ -11,6 +11,7 @@ import { badge, button, denial, empty, filterBox, heading, loaded, pager, table 
 import { planView } from "./moves.js";
 import { produce } from "./produce.js";
 import records from "./records.js";
+import { deletionText, isAttached, tierBadges, tierCard } from "./tiers.js";
 import { topicHealth } from "./topics.js";
 
 /** @typedef {import("../page.js").Page} Page @typedef {import("../page.js").Watch} Watch */
@@ -112,8 +113,8 @@ const elect = (page, topic, { partition, replicas }) =>
       call("elect_leaders", { topic, partition }).then(() => `Node ${replicas[0].node} leads ${topic}-${partition}.`),
   });
 
-/** @param {Page} page @param {string} topic @param {Watch} permissions */
-function replicas(page, topic, permissions) {
+/** @param {Page} page @param {string} topic @param {Watch} permissions @param {() => any[]} tiers */
+function replicas(page, topic, permissions, tiers) {
   /** @type {Map<number, {ends: Map<number, bigint>, high: bigint | null, start: bigint | null, movedAt: number}>} */
   const seen = new Map();
   const remember = (/** @type {any} */ { shown }) => {
@@ -188,6 +189,7 @@ function replicas(page, topic, permissions) {
   };
   const view = () => [
     faults(),
+    tierCard(tiers(), page.first, SHOWN),
     h(
       "section.card",
       h("h2.unseen", "Replicas"),
@@ -280,13 +282,20 @@ function settings(page, topic, permissions) {
 export default function topic(page) {
   const [, topic, tab = ""] = page.path;
   const permissions = page.watch("describe_permissions", () => ({ topic }), 10_000);
+  // Apache Kafka refuses this operation, so its topics are shown without tiers.
+  const remoteLogs = page.watch("describe_remote_logs", () => ({ topics: [topic] }), 1000);
+  const tiers = () => remoteLogs.value ?? [];
+  const changeDenial = (/** @type {string} */ operation) =>
+    denial(permissions, "topic", operation) ||
+    (isAttached(tiers()) ? "The topic is attached read-only. A take-over makes it writable." : "");
   const { state, view } =
     tab === "records" || tab === "settings"
       ? {
           state: page.watch("view_topic", () => ({ topic, count: 1 }), 1000, { vital: true }),
-          view: (tab === "records" ? records : settings)(page, topic, permissions),
+          view:
+            tab === "records" ? records(page, topic, () => changeDenial("WRITE")) : settings(page, topic, permissions),
         }
-      : replicas(page, topic, permissions);
+      : replicas(page, topic, permissions, tiers);
 
   const addPartitions = () =>
     openDialog(page, {
@@ -311,7 +320,7 @@ export default function topic(page) {
   const remove = () =>
     openDialog(page, {
       title: `Delete ${topic}`,
-      text: "All its records are deleted on all nodes. This cannot be undone.",
+      text: deletionText(tiers()),
       confirm: topic,
       command: () => format.command("topic", "delete", topic),
       verb: "Delete",
@@ -336,6 +345,7 @@ export default function topic(page) {
         above,
         beside: state.value && [
           topicHealth(state.value),
+          tierBadges(tiers()),
           h(
             "span.summary",
             `${format.count(state.value.partitions, "partition")}, replication factor ${state.value.replicationFactor}`,
@@ -344,9 +354,9 @@ export default function topic(page) {
         actions: [
           button("Produce", () => produce(page, topic), {
             kind: "primary",
-            denied: denial(permissions, "topic", "WRITE"),
+            denied: changeDenial("WRITE"),
           }),
-          button("Add partitions", addPartitions, { denied: denial(permissions, "topic", "ALTER") }),
+          button("Add partitions", addPartitions, { denied: changeDenial("ALTER") }),
           button("Delete", remove, { kind: "danger", denied: denial(permissions, "topic", "DELETE") }),
         ],
       }),

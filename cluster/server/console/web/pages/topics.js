@@ -122,6 +122,11 @@ export default function topics(page) {
                   ["Records", (topic) => format.number(topic.records), "number"],
                   ["Records/s", rate, "number wide"],
                   [sortable("On disk", "size"), (topic) => format.bytes(topic.bytes), "number wide"],
+                  topics.some((/** @type {any} */ topic) => topic.remoteBytes !== null) && [
+                    "In the bucket",
+                    (topic) => format.bytes(topic.remoteBytes),
+                    "number wide",
+                  ],
                 ],
                 topics,
                 (topic) => topic.topic,
