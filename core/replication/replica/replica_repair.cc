@@ -41,6 +41,18 @@ bool is_last_replica(const MetadataImage& image, const PartitionImage& partition
   return partition.leader == self && partition.isr().size() == 1 && std::ranges::all_of(partition.elr(), is_down);
 }
 
+// A damaged log needs no record below this offset, because the bucket has them. A log that contradicts the bucket keeps
+// its start, or rule 6 could not compare the two any more.
+Offset uploaded_end(const Replica& replica, const DamagedLog& log) {
+  const RemoteLog* remote = replica.remote().get();
+  if (remote == nullptr) return log.log_start;
+  const LeaderEpoch epoch = log.epochs.at(std::min(log.trusted_end, remote->end()) - 1);
+  if (remote::judge_leader_log(*remote, {log.log_start, log.trusted_end, epoch}) ==
+      remote::LogVerdict::copy_and_restart)
+    return log.log_start;
+  return std::max(log.log_start, std::min(remote::local_start_max(remote, log.log_start), log.trusted_end));
+}
+
 // Whether the other replicas have had all that the damaged log lacks.
 bool fills_all_gaps(const LogSurvey& survey, const std::map<Offset, Bytes>& donated) {
   for (const LogSurvey::Segment& segment : survey.segments) {
@@ -229,7 +241,8 @@ bool ReplicaRepair::handle_failure(Replica& replica, Failed& failed, const Metad
 
   if (is_damaged && is_last_replica(image, *partition, context_.self)) {
     const bool may_lose = accepts_loss(image, *topic);
-    const bool has_others = partition->replicas().size() > 1;
+    const bool has_others = partition->replicas().size() > 1 ||
+                            (replica.remote() != nullptr && replica.remote()->upload_offset() > Offset(0));
     if (is_salvaged || (!salvage_.has_value() && (has_others || may_lose) && context_.now >= failed.next_try))
       continue_salvage(replica, *partition, may_lose);
     return false;
@@ -379,6 +392,7 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
                        log.settings().compacts,
                        log.manifest().status.change_count,
                        log.manifest().segments};
+    damaged.log_start = uploaded_end(replica, damaged);
     salvage_ = Salvage{.log = log.number()};
     salvage_->job = logs.start(log.number(), std::make_unique<SurveyJob>(logs.disk, logs.marks, std::move(damaged)));
     for (const BrokerId id : partition.replicas()) {
@@ -395,6 +409,8 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     destroy(replica);
     return logs.reopen(name, true);
   }
+  // The survey may have learned more of the log from its files, and a round may have been committed meanwhile.
+  salvage.survey->log.log_start = uploaded_end(replica, salvage.survey->log);
   const Offset wanted_from = context_.now - salvage.began < kDeletedWaitMax ? Offset(0) : salvage.survey->log.log_start;
   std::erase_if(salvage.unanswered, [&](const auto& entry) {
     const auto& [id, ranges] = entry;
@@ -406,7 +422,8 @@ void ReplicaRepair::continue_salvage(Replica& replica, const PartitionImage& par
     // about that, although the new replicas may have them.
     const bool is_only_replica = partition.replicas().size() - partition.adding().size() == 1;
     if (is_only_replica && !may_lose && !fills_all_gaps(*salvage.survey, salvage.donated))
-      return give_up_salvage("the replicas that are being added lack the damaged records");
+      return give_up_salvage(partition.adding().empty() ? "the bucket lacks the damaged records"
+                                                        : "the replicas that are being added lack the damaged records");
     salvage.job = logs.start(log.number(), std::make_unique<MendJob>(logs.disk, logs.marks, std::move(*salvage.survey),
                                                                      std::move(salvage.donated), context_.wall));
     salvage.survey.reset();

@@ -32,6 +32,7 @@ class Repair : public testing::Test {
     std::map<std::string, std::string> settings{};
     bool has_producer = true;
     int64_t link_bytes_per_second = 0;
+    std::map<std::string, std::string> topic_settings{};
   };
 
   void begin(uint64_t seed, const Shape& shape) {
@@ -40,6 +41,7 @@ class Repair : public testing::Test {
     WorldOptions options{.machine_count = shape.node_count, .controller_count = shape.controller_count};
     options.link_bytes_per_second = shape.link_bytes_per_second;
     options.trace = trace_from_environment();
+    options.has_bucket = shape.topic_settings.contains("remote.storage.enable");
     options.machine.disk_count = shape.disk_count;
     options.machine.settings = shape.settings;
     options.machine.settings.try_emplace("min.insync.replicas", "2");
@@ -50,9 +52,12 @@ class Repair : public testing::Test {
     invariants_->add_topic("t", {.persisted = false});
     std::optional<ErrorCode> result;
     SimClient& client = world_->add_client();
-    client.client().admin().create_topic(
-        {.name = "t", .partition_count = shape.partition_count, .replication_factor = shape.factor},
-        Duration::from_s(10), [&](const TopicOutcome& outcome) { result = outcome.error; });
+    client.client().admin().create_topic({.name = "t",
+                                          .partition_count = shape.partition_count,
+                                          .replication_factor = shape.factor,
+                                          .settings = shape.topic_settings},
+                                         Duration::from_s(10),
+                                         [&](const TopicOutcome& outcome) { result = outcome.error; });
     client.wakeup();
     ASSERT_TRUE(until([&] { return result.has_value(); }));
     ASSERT_EQ(result, ErrorCode::none);
