@@ -10,6 +10,7 @@
 #include "core/coordinators/share/truncation.h"
 #include "core/foundation/model/limit_report.h"
 #include "core/foundation/model/limits/shares.h"
+#include "core/protocol/record/batch_view.h"
 #include "core/storage/log/read/offset_for_time.h"
 
 namespace ottla {
@@ -39,6 +40,23 @@ class ShareJobWait final : public DelayedOperation {
  private:
   std::function<void(const AwaitedJob&)> ended_;
 };
+
+// A leader that lacked the last records has written others at their offsets, and those may be only in the bucket by now.
+// So the snapshot goes back, block by block, while its last offset has a later epoch than the snapshot.
+remote::RemoteRead::Outcome rewind_to_remote_divergence(remote::Reader& reader, const Replica& replica,
+                                                        ShareSnapshot& snapshot) {
+  using Outcome = remote::RemoteRead::Outcome;
+  const LeaderEpoch epoch = snapshot.leader_epoch;
+  if (epoch == kNoLeaderEpoch || replica.remote() == nullptr || replica.remote()->root.all.last_epoch <= epoch)
+    return Outcome::found;
+  for (Offset end; (end = std::min(snapshot.next, replica.local_start())) > replica.log_start();) {
+    const remote::RemoteRead read = reader.read(remote_source(replica), {.offset = end - 1, .end = end, .size_max = 1});
+    if (read.outcome != Outcome::found) return read.outcome;
+    if (read.block == nullptr || BatchView::first_of(read.block->batches)->leader_epoch() <= epoch) break;
+    snapshot.next = read.block->start;
+  }
+  return Outcome::found;
+}
 
 }  // namespace
 
@@ -238,8 +256,11 @@ void SharePartitionLeader::end_state_waits(bool is_leader) {
 void SharePartitionLeader::install(Replica& replica) {
   if (loaded_->next == ShareSnapshot::kUnsettled) settle_start(replica);
   if (!loaded_.has_value() || loaded_->next == ShareSnapshot::kUnsettled) return;
+  const auto rewound = rewind_to_remote_divergence(context_.remote_reader, replica, *loaded_);
+  if (rewound == remote::RemoteRead::Outcome::failed) poll_at(now() + kShareLoadPause);
+  if (rewound != remote::RemoteRead::Outcome::found) return;
   const Log& log = replica.log();
-  // The epochs below the local start are not known here. The records there are committed, so they cannot have diverged.
+  // The local log does not know the epochs below its start. Without this bound, the history would be delivered again.
   const Offset epoch_end = std::max(divergence_offset(*loaded_, log.epochs()), replica.local_start());
   state_.emplace(*loaded_, leader_epoch_, SharePartition::LogBounds{replica.log_start(), log.log_end(), epoch_end},
                  settings_.rules);
