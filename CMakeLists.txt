@@ -133,8 +133,8 @@ ottla_module(core/broker
 # The simulator
 ottla_module(core/sim USES core/foundation/{base,model,io} core/protocol/{wire,record,assignor})
 ottla_module(core/sim/world
-  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/log core/metadata
-       core/replication/{raft,replica,state_machine,balance,controller}
+  USES core/foundation/{base,model,json,http,io} core/protocol/{wire,record,assignor} core/storage/{log,remote}
+       core/metadata core/replication/{raft,replica,state_machine,balance,controller}
        core/coordinators/{share,group,transaction,registry} core/client
        core/broker/{runtime,peers,partitions,control,health} core/broker core/sim
   TEST_USES core/storage/cleanup)

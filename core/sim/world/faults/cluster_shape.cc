@@ -1,10 +1,35 @@
 #include "core/sim/world/faults/cluster_shape.h"
 
 #include "core/foundation/model/limits/descriptors.h"
+#include "core/foundation/model/limits/units.h"
 #include "core/sim/world/invariants/cluster_monitor.h"
 
 namespace ottla::sim {
 namespace {
+
+void draw_tiering(const FaultPlan& plan, Prng& prng, SimMachine::Options& machine) {
+  const auto set = [&](const char* name, int64_t value) { machine.settings.try_emplace(name, std::to_string(value)); };
+  const int64_t block_size = int64_t{64} << prng.below(7);
+  machine.remote_layout = {block_size, block_size * prng.between(1, 8), static_cast<size_t>(prng.between(2, 4))};
+  set("remote.log.manager.task.interval.ms", prng.between(50, 500));
+  set("remote.log.manager.task.retry.backoff.ms", prng.between(10, 200));
+  set("remote.log.manager.task.retry.backoff.max.ms", prng.between(200, 1'000));
+  set("ottla.remote.upload.bytes", int64_t{1} << prng.between(10, 20));
+  set("ottla.remote.upload.ms", prng.between(0, 1'000));
+  set("ottla.remote.delete.delay.ms", prng.chance(1, 3) ? 6'000 : prng.between(0, 500));
+  set("ottla.remote.scrub.interval.ms", prng.between(1'000, 4'000));
+  if (plan.has(Fault::fast_move)) machine.settings["follower.fetch.last.tiered.offset.enable"] = "true";
+  if (!plan.has(Fault::scarce_remote_resources)) return;
+  // A broker reserves memory by its layout, so large sizes exhaust the budget although the records are few.
+  machine.memory = MemoryBudget(MemoryBudget::kSizeMin);
+  machine.remote_layout.object_size = 8 * limits::kMiB;
+  if (prng.chance(1, 2)) machine.remote_layout.block_size = 4 * limits::kMiB;
+  set("remote.log.reader.threads", prng.between(1, 3));
+  set("remote.log.manager.copier.thread.pool.size", prng.between(1, 2));
+  set("remote.log.manager.expiration.thread.pool.size", 1);
+  set("remote.log.manager.copy.max.bytes.per.second", int64_t{1} << prng.between(16, 22));
+  set("remote.log.manager.fetch.max.bytes.per.second", 100 * machine.remote_layout.block_size + 100'000);
+}
 
 void draw_machine(const FaultPlan& plan, Prng prng, SimMachine::Options& machine) {
   // With unequal settings, only the first node is sure to have each shape of the plan.
@@ -45,6 +70,7 @@ void draw_machine(const FaultPlan& plan, Prng prng, SimMachine::Options& machine
     set("ottla.scrub.interval.ms", kScrubInterval.ms());
     set("log.flush.offset.checkpoint.interval.ms", 200);
   }
+  if (plan.has(Fault::tiering)) draw_tiering(plan, prng, machine);
 }
 
 }  // namespace
@@ -56,6 +82,7 @@ WorldOptions draw_world(const FaultPlan& plan, const RunProfile& profile, NodeSe
   WorldOptions world{.machine = {.settings = std::move(settings)}};
   world.controller_count = plan.has(Fault::three_controllers) ? 3 : plan.has(Fault::one_controller) ? 1 : 0;
   world.machine_count = profile.broker_count + world.controller_count;
+  world.has_bucket = plan.has(Fault::tiering);
   world.network.split_one_in = static_cast<uint32_t>(1 + prng.below(12));
   world.network.slow_one_in = prng.chance(1, 2) ? 100 : 0;
   world.network.capacity = size_t{1} << prng.between(11, 17);

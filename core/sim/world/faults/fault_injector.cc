@@ -75,6 +75,9 @@ void FaultInjector::start(std::vector<TopicPartition> partitions, Duration inter
     for (size_t node = 0; node < machines_.size(); ++node) restart_if_needed(node);
   });
   if (plan_.has(Fault::bit_flip)) repeat(1'000, [this] { flip_bits(); });
+  if (plan_.has(Fault::tiering))
+    world_.bucket().faults().latency = Duration::from_us(prng_.between(0, 100 << prng_.below(8)));
+  if (plan_.has(Fault::flaky_bucket)) repeat(1'000, [this] { draw_bucket_faults(); });
   world_.links().on_arrival = [this](BrokerId from, BrokerId to, const PeerMessage& message) {
     return aimed_.on_arrival(from, to, message);
   };
@@ -83,6 +86,7 @@ void FaultInjector::start(std::vector<TopicPartition> partitions, Duration inter
 void FaultInjector::stop() {
   tasks_.clear();
   aimed_.stop();
+  world_.bucket().faults() = {};
   world_.links().heal_all();
   world_.heal_clients();
   for (size_t node = 0; node < machines_.size(); ++node) {
@@ -228,6 +232,11 @@ bool FaultInjector::try_inject(Fault fault, size_t node) {
       break;
     case Fault::dropped_link: links.drop(world_.id_of(node), other_node()); break;
     case Fault::wrong_clock: return set_clock_wrong(node);
+    case Fault::bucket_outage:
+      world_.trace().record("the bucket", "has an outage");
+      world_.bucket().faults().outage = prng_.chance(1, 4) ? BucketError::refused : BucketError::unavailable;
+      world_.clock().after(random_ms(1, 4'000), [this] { world_.bucket().faults().outage.reset(); });
+      break;
     case Fault::failed_disk: return fail_disk(node);
     case Fault::lost_disk:
     case Fault::lost_metadata_log: return lose_files(fault, node);
@@ -522,6 +531,18 @@ bool FaultInjector::set_clock_wrong(size_t node) {
     has_wrong_clock_ = false;
   });
   return true;
+}
+
+// --- The bucket
+
+// A round makes many requests, and fails with any of them. So the rates are often 0, or no upload would ever succeed.
+void FaultInjector::draw_bucket_faults() {
+  BucketFaults& faults = world_.bucket().faults();
+  for (uint32_t* rate : {&faults.fail_per_mille, &faults.lost_response_per_mille, &faults.late_put_per_mille,
+                         &faults.flip_per_mille, &faults.stall_per_mille})
+    *rate = prng_.chance(1, 2) ? 0 : static_cast<uint32_t>(prng_.below(uint64_t{4} << prng_.below(7)));
+  faults.stall_max = random_ms(1, prng_.chance(1, 4) ? 5'000 : 300);
+  counts_[Fault::flaky_bucket] = world_.bucket().hit_count();
 }
 
 // --- Disks

@@ -101,6 +101,9 @@ class FaultInjector {
   void heal_later();
   bool set_clock_wrong(size_t node);
 
+  // --- The bucket
+  void draw_bucket_faults();
+
   // --- Disks
   bool fill_disk(size_t node);
   void keep_disk_full(size_t node, size_t disk, Instant end);

@@ -39,6 +39,12 @@ std::span<const Exclusion> exclusions() {
        .workloads = {"cluster", "schemas"},
        .reason = "Their clients have no producers, members or sessions"},
       {.faults = {at_marker}, .workloads = {"records", "cluster", "schemas"}, .reason = "They have no transactions"},
+      {.faults = {tiering},
+       .workloads = {"groups", "cluster", "schemas"},
+       .reason = "They check internal topics, which are never tiered"},
+      {.faults = {tiering_switch},
+       .other_faults = {attached_copy},
+       .reason = "The copy would follow a folder that is deleted"},
   };
   return all;
 }
@@ -53,6 +59,7 @@ bool may_combine(Fault first, Fault second) {
 }
 
 bool may_combine(const RunProfile& profile, Fault fault) {
+  if (fault > Fault::tiering && !may_combine(profile, Fault::tiering)) return false;
   for (const Exclusion& exclusion : exclusions()) {
     if (std::ranges::count(exclusion.faults, fault) > 0 &&
         std::ranges::count(exclusion.workloads, profile.workload) > 0)
@@ -73,15 +80,20 @@ bool may_combine(const RunProfile& profile, Fault fault) {
 
 FaultPlan::FaultPlan(uint64_t seed, const RunProfile& profile) {
   Prng prng(seed ^ 0xfa17'0000'0000'0000);
-  // The order is random, so that each of two faults that exclude each other wins sometimes.
-  std::vector<FaultInfo> left(std::begin(kFaults), std::end(kFaults));
-  for (; !left.empty(); left.pop_back()) {
-    std::swap(prng.pick(std::span(left)), left.back());
-    const FaultInfo& next = left.back();
+  const auto draw = [&](const FaultInfo& next) {
     const auto fits = [&](const FaultInfo& other) { return !has(other.fault) || may_combine(next.fault, other.fault); };
     faults_[static_cast<size_t>(next.fault)] =
         prng.chance(next.percent, 100) && may_combine(profile, next.fault) && std::ranges::all_of(kFaults, fits);
+  };
+  const FaultInfo* const tiering = &kFaults[static_cast<size_t>(Fault::tiering)];
+  // The order is random, so that each of two faults that exclude each other wins sometimes.
+  std::vector<FaultInfo> left(std::begin(kFaults), tiering);
+  for (; !left.empty(); left.pop_back()) {
+    std::swap(prng.pick(std::span(left)), left.back());
+    draw(left.back());
   }
+  draw(*tiering);
+  if (has(Fault::tiering)) std::for_each(tiering + 1, std::end(kFaults), draw);
   if (faults(FaultInfo::Timing::crash).empty()) faults_.set(static_cast<size_t>(Fault::clean_stop));
   if (has(Fault::failed_disk)) faults_.set(static_cast<size_t>(Fault::several_directories));
 }

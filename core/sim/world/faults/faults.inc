@@ -87,3 +87,19 @@ OTTLA_FAULT(hostile_tenant, continuous, nothing, 40,
             "A user with its own topic, groups and transactional ids copies the requests of other clients, with the ids "
             "of their producers, members and sessions")
 OTTLA_FAULT(unclean_election, continuous, replicas, 35, "A topic has two replicas, and the one that lags is elected")
+
+// The faults after `tiering` need it. They are drawn last and in this order, so they change no other part of a plan.
+OTTLA_FAULT(tiering, shape, nothing, 30,
+            "Topics keep their history in a bucket, with tiny blocks and pages and a short local retention. All faults "
+            "below need this one")
+OTTLA_FAULT(fast_move, shape, cluster, 50, "A new replica copies only what is not in the bucket")
+OTTLA_FAULT(scarce_remote_resources, shape, nothing, 30,
+            "One upload or read takes all memory for the bucket, and there are few threads and low rates for them")
+OTTLA_FAULT(flaky_bucket, continuous, nothing, 80,
+            "Requests to the bucket fail, stall, lose their responses or return a wrong bit, and PUTs arrive late")
+OTTLA_FAULT(bucket_outage, occasional, nothing, 50, "The bucket refuses all requests for seconds")
+OTTLA_FAULT(tiering_switch, continuous, nothing, 30,
+            "An operator turns tiering on for topics in use. Except in `transactions`, it also turns it off again")
+OTTLA_FAULT(attached_copy, continuous, nothing, 40, "An operator attaches a topic's folders again, and reads that copy")
+OTTLA_FAULT(foreign_take_over, continuous, nothing, 30,
+            "Another cluster takes a folder over. The partition halts, until an operator takes the folder back")

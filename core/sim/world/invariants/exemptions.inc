@@ -39,6 +39,14 @@ OTTLA_EXEMPTION(deleted_records_reported_lost,
 OTTLA_EXEMPTION(uncommitted_records_reported_lost, "A node reports the loss of uncommitted records after its folder was deleted",
                 "The folder had their only copy, and the node cannot know that they were not committed")
 
+// --- Tiered storage
+OTTLA_EXEMPTION(retry_of_uploaded_tail,
+                "A retry is stored again, if a power cut has taken its first copy from the log of a `replicated` "
+                "partition, but not from the bucket",
+                "The topic has chosen not to wait for syncs, and the state of its producers was lost with the tail")
+OTTLA_EXEMPTION(put_after_deletion, "The folder of a deleted partition keeps an object whose PUT arrived after it was emptied",
+                "No request can be taken back. The runs wait seconds before they empty a folder, and a cluster a day")
+
 // --- Nodes and faults
 OTTLA_EXEMPTION(restart_after_io_error,
                 "The simulator restarts a node whose disk has returned an error, with or without a reboot, if it has then "

@@ -115,11 +115,17 @@ void Invariants::record_observed(Partition& state, Offset offset, RecordNumber n
       (state.may_lack_snapshot() && record.status != Status::acknowledged &&
        (state.policy.expires || record.offset < state.delete_records_offset) && record.offset < offset);
   if (record.offset.value() >= 0 && record.offset != offset &&
-      !(may_be_duplicated && exempt(Exemption::retry_of_removed_batch))) {
+      !(may_be_duplicated && exempt(Exemption::retry_of_removed_batch)) &&
+      !is_uploaded_tail(state, std::min(offset, record.offset))) {
     return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " was " + how +
                             " here and before at " + std::to_string(record.offset.value()));
   }
   record.offset = offset;
+}
+
+bool Invariants::is_uploaded_tail(const Partition& state, Offset offset) {
+  return offset < state.restored_end && state.had_power_cut && !state.policy.persisted &&
+         exempt(Exemption::retry_of_uploaded_tail);
 }
 
 void Invariants::delivered(const Delivery& delivery) {
@@ -269,6 +275,16 @@ void Invariants::elected_uncleanly(const TopicPartition& name) {
   found->second.is_deletion_at_risk = true;
 }
 
+void Invariants::restored_from_bucket(const TopicPartition& name, Offset end) {
+  Partition& state = partition(name);
+  state.restored_end = std::max(state.restored_end, end);
+}
+
+bool Invariants::may_start_at(const TopicPartition& name, Offset start) {
+  const Partition& state = partition(name);
+  return start <= state.delete_records_offset || state.policy.expires;
+}
+
 Offset Invariants::observed_end_offset(const TopicPartition& name) const {
   const auto it = partitions_.find(name);
   return it == partitions_.end() || it->second.observed.empty() ? Offset(0) : it->second.observed.rbegin()->first + 1;
@@ -324,7 +340,7 @@ void Invariants::check_not_deleted(const TopicPartition& name, const std::string
 }
 
 void Invariants::check_log_start(const Partition& state, Offset start) {
-  if (start > state.delete_records_offset && !state.policy.expires)
+  if (!may_start_at(state.name, start))
     report_violation(state.name.text() + ": the log starts at " + std::to_string(start.value()) +
                      ", though nobody requested that");
   if (start < state.reported_log_start && !(start >= state.safe_log_start && exempt(Exemption::deletion_undone))) {
@@ -371,14 +387,16 @@ void Invariants::check_order(const Partition& state, Offset start, Offset end, c
   };
   Offset next = skip_markers(start);
   std::map<uint32_t, RecordNumber> last;  // by producer
-  std::set<RecordNumber> once;
+  std::map<RecordNumber, Offset> once;
   for (const auto& [offset, number] : content) {
     if (offset != next && !state.policy.compacted)
       return report_violation(at_text(state.name, next) + ": there is a gap up to " + std::to_string(offset.value()));
     next = skip_markers(offset + 1);
-    if (!once.insert(number).second)
+    if (const auto [earlier, is_new] = once.emplace(number, offset); !is_new) {
+      if (is_uploaded_tail(state, earlier->second)) continue;
       return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) +
                               " is there a second time");
+    }
     const auto [before, first] = last.try_emplace(records_[number].producer, number);
     if (!first && before->second > number)
       return report_violation(at_text(state.name, offset) + ": record " + std::to_string(number) + " comes behind " +

@@ -82,6 +82,10 @@ class Invariants {
   void log_start_reported(const TopicPartition& partition, Offset start);
   // The new leader was in neither the ISR nor the ELR, so it may have missed a deletion.
   void elected_uncleanly(const TopicPartition& partition);
+  // A new leader lacks records below `end` that the bucket has, and restarts its log there.
+  void restored_from_bucket(const TopicPartition& partition, Offset end);
+  // Whether retention or a deletion explains this log start.
+  [[nodiscard]] bool may_start_at(const TopicPartition& partition, Offset start);
   // The end of the last record that is known to be there. A deletion up to here must not be refused.
   [[nodiscard]] Offset observed_end_offset(const TopicPartition& partition) const;
   // How many power cuts may have taken records that were there.
@@ -139,6 +143,8 @@ class Invariants {
     // Like reported_log_start, but only for the deletions that were requested after the last unclean election.
     Offset safe_log_start{0};
     bool is_deletion_at_risk = false;  // there was such an election since the last request
+    // A leader has had to take the records below this offset from the bucket.
+    Offset restored_end{0};
     // The offsets of the transaction markers that have been read so far.
     std::set<Offset> markers;
 
@@ -149,6 +155,8 @@ class Invariants {
   std::string payload(RecordNumber number) const;
   [[nodiscard]] Timestamp time_of(RecordNumber number) const;
   void record_observed(Partition& state, Offset offset, RecordNumber number, const char* how);
+  // Whether a record at this offset may be stored again, because only the bucket has kept it.
+  bool is_uploaded_tail(const Partition& state, Offset offset);
   [[nodiscard]] bool producer_state_may_be_lost(const Partition& state, const Record& record) const;
   // Whether a tombstone may have removed the record, and may be gone itself.
   [[nodiscard]] bool may_be_deleted(const Partition& state, Offset offset, RecordNumber number) const;

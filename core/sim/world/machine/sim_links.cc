@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/metadata/remote_logs.h"
 #include "core/protocol/wire/registry.h"
 #include "core/replication/raft/message_text.h"
 #include "core/sim/world/machine/sim_machine.h"
@@ -13,7 +14,9 @@ std::string api_of(int16_t key) { return wire::find_api(key)->name; }
 
 std::string text(const ControllerRequest& request) {
   struct Texts {
-    std::string operator()(const ForwardedRequest& m) { return api_of(m.api_key) + " of client " + m.client_id; }
+    std::string operator()(const ForwardedRequest& m) {
+      return m.api_key == kRemoteLogChangeKey ? "RemoteLogChange" : api_of(m.api_key) + " of client " + m.client_id;
+    }
     std::string operator()(const RegisterBroker&) { return "BrokerRegistration"; }
     std::string operator()(const BrokerHeartbeat& m) {
       return "BrokerHeartbeat: metadata up to " + std::to_string(m.metadata_end.value()) +

@@ -6,6 +6,7 @@
 #include "core/foundation/model/settings_load.h"
 #include "core/replication/replica/replica.h"
 #include "core/storage/log/read/cold_read.h"
+#include "core/storage/remote/read_jobs.h"
 
 namespace ottla::sim {
 
@@ -352,9 +353,10 @@ void SimMachine::check_at_rest(Instant at, Timestamp wall) {
   for (int turn = 0; turn < kTurnsMax && missed.empty() && broker_->next_deadline() <= at; ++turn) {
     broker_->tick(at, wall);
     broker_->take_effects(effects_);
-    // A parked fetch reads its records again. If they have left the page cache, the broker has got something to do.
-    is_at_rest &=
-        std::ranges::none_of(effects_.jobs, [](const auto& job) { return job.second->name() == ColdRead::kName; });
+    // A parked fetch reads its records again. If they have left a cache, the broker has got something to do.
+    is_at_rest &= std::ranges::none_of(effects_.jobs, [](const auto& job) {
+      return job.second->name() == ColdRead::kName || job.second->name() == remote::LoadBlocks::kName;
+    });
     if (is_at_rest) missed = describe_effects();
     take_effects();
   }

@@ -57,6 +57,17 @@ constexpr const char* kCommonEvents[] = {
     "dead letters of rejected records",
     "dead letters of exhausted records",
     "resets",
+    "blocks committed",
+    "pages of pages",
+    "roots with a raised start",
+    "objects swept",
+    "replicas with history only in the bucket",
+    "remote reads",
+    "remote reads failed",
+    "searches in tiered partitions",
+    "aborted batches in the bucket",
+    "records read from an attached copy",
+    "halted partitions resumed",
 };
 // So many must also have the rare ones, each event of the nodes, and each fault in each workload.
 constexpr uint64_t kRareSeeds = 2'000;
@@ -72,6 +83,8 @@ constexpr const char* kRareEvents[] = {
     "offsets reused after an unclean election",
     "dead-letter topics repaired",
     "redeliveries after an expiry",
+    "logs restarted at the upload offset",
+    "caches of the bucket emptied",
 };
 
 void expect_coverage(const Coverage& coverage, size_t run_count) {

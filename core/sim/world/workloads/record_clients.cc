@@ -126,6 +126,7 @@ void TopicLifecycleClient::create() {
   invariants_.add_topic(topic_, {.persisted = persisted});
   NewTopic topic{.name = topic_, .partition_count = partition_count_, .settings = {}};
   topic.settings["ottla.durability"] = persisted ? "persisted" : "replicated";
+  configure(topic.settings);
   client_.client().admin().create_topic(std::move(topic), Duration::from_s(10), [this](const TopicOutcome& outcome) {
     // An earlier attempt may have created the topic although its response had a retriable error: a controller whose log
     // fails does not know whether its records commit. The topic exists now, and that counts as an acknowledgement.

@@ -84,6 +84,8 @@ class VerifiableConsumer {
 class TopicLifecycleClient {
  public:
   TopicLifecycleClient(World& world, Invariants& invariants, uint32_t number);
+  // This may add to the settings of each new topic.
+  std::function<void(std::map<std::string, std::string>&)> configure = [](auto&) {};
 
   [[nodiscard]] uint64_t operation_count() const { return operations_; }
   [[nodiscard]] bool idle() const { return state_ == State::idle; }

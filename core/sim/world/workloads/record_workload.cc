@@ -116,9 +116,9 @@ class RecordWorkload : public SimulationRun {
 };
 
 RecordWorkload::RecordWorkload(uint64_t seed, const RunOptions& options)
-    : SimulationRun(seed, options, [](const FaultPlan&, Prng& prng) {
+    : SimulationRun(seed, options, [](const FaultPlan& plan, Prng& prng) {
         NodeSettings settings;
-        if (prng.chance(1, 2)) {
+        if (prng.chance(1, 2) || plan.has(Fault::tiering)) {
           settings[kRetentionCheck] = std::to_string(prng.between(50, 500));
           settings["log.cleaner.backoff.ms"] = std::to_string(prng.between(0, 300));
         }
@@ -164,7 +164,12 @@ std::vector<RecordWorkload::PermanentTopic> RecordWorkload::permanent_topics() {
   topics.back().settings["cleanup.policy"] = "compact";
   topics.back().settings["min.cleanable.dirty.ratio"] = "0.01";
   topics.push_back({.name = kExpiring, .partition_count = 2, .policy = {.expires = true}, .settings = both});
-  topics.back().settings["retention.ms"] = std::to_string(prng_.between(1, 1000));
+  // Most records would expire before their upload, so half of the runs with tiering limit the size instead.
+  if (plan_.has(Fault::tiering) && prng_.chance(1, 2)) {
+    topics.back().settings["retention.bytes"] = std::to_string(prng_.between(1, 20'000));
+  } else {
+    topics.back().settings["retention.ms"] = std::to_string(prng_.between(1, 1000));
+  }
   return topics;
 }
 
@@ -199,7 +204,9 @@ void RecordWorkload::begin() {
   }
   options.rack = "rack-2";  // on several machines it reads from followers, too
   consumers_.emplace_back(world_, invariants_, partitions_, options);
-  topic_clients_.emplace_back(world_, invariants_, number++);
+  topic_clients_.emplace_back(world_, invariants_, number++).configure = [this](auto& settings) {
+    if (plan_.has(Fault::tiering) && prng_.chance(1, 4)) enable_tiering(settings);
+  };
   list_offsets_client_.emplace(world_, invariants_, partitions_);
   if (log_cleanup_) {
     std::vector<TopicPartition> kept = partitions_of(kCompacted);

@@ -177,7 +177,8 @@ void ShareWorkload::begin() {
                  {.name = kLetters,
                   .partition_count = 1,
                   .policy = {},
-                  .settings = {{"ottla.durability", "persisted"}, {kTakesLetters, "true"}}}});
+                  .settings = {{"ottla.durability", "persisted"}, {kTakesLetters, "true"}},
+                  .may_be_tiered = false}});
   jobs_ = partitions_of(kJobs);
   create_coordinator_topics();
   configure(Resource::group, kGroup, group_settings());

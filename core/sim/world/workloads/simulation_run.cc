@@ -26,6 +26,8 @@ WorldOptions SimulationRun::world_options(const RunOptions& options, const DrawS
   NodeSettings settings = options.settings;
   settings.merge(draw_settings(plan_, prng_));
   if (plan_.has(Fault::hostile_tenant)) HostileTenant::enforce_acls(settings);
+  if (plan_.has(Fault::tiering))
+    settings.try_emplace("log.retention.check.interval.ms", std::to_string(prng_.between(50, 500)));
   WorldOptions world = draw_world(plan_, profile_, std::move(settings), prng_);
   world.trace = options.trace;
   return world;
@@ -40,6 +42,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, const Dra
       monitor_(world_, invariants_),
       faults_(plan_, world_, monitor_, invariants_, prng_.fork()),
       replica_invariants_(world_, monitor_, invariants_) {
+  if (plan_.has(Fault::tiering)) tiering_.emplace(world_, monitor_, invariants_);
   monitor_.explains_loss = [this](const ReportedEvent& loss) {
     if (faults_.damage().explains_loss(loss)) return invariants_.exempt(Exemption::compacted_batch_reported_lost);
     if (replica_invariants_.is_deleted_loss(loss)) return invariants_.exempt(Exemption::deleted_records_reported_lost);
@@ -54,6 +57,7 @@ SimulationRun::SimulationRun(uint64_t seed, const RunOptions& options, const Dra
     machine.on_turn = [this, node] {
       const bool is_new_quorum_epoch = monitor_.observe(node);
       replica_invariants_.observe(node);
+      if (tiering_.has_value()) tiering_->observe(node);
       faults_.after_turn(node, is_new_quorum_epoch);
     };
     machine.on_missed_wakeup = [this, node](const std::string& what) {
@@ -76,13 +80,36 @@ bool SimulationRun::wait(const std::function<bool()>& done, const char* what) {
   return !violated();
 }
 
+bool SimulationRun::poll(const std::function<std::string()>& left, Duration interval) {
+  const Instant deadline = world_.clock().now() + kWaitMax;
+  for (std::string what; !violated() && !(what = left()).empty();) {
+    if (world_.clock().now() > deadline) invariants_.report_violation("stuck: " + what);
+    world_.run_until([&] { return violated(); }, interval);
+  }
+  return !violated();
+}
+
 std::vector<TopicPartition> SimulationRun::partitions_of(std::string_view topic) const {
   std::vector<TopicPartition> partitions = partitions_;
   std::erase_if(partitions, [&](const TopicPartition& partition) { return partition.topic != topic; });
   return partitions;
 }
 
-void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
+// The local retention may not exceed the total one.
+void SimulationRun::enable_tiering(std::map<std::string, std::string>& topic_settings) {
+  topic_settings["remote.storage.enable"] = topic_settings["remote.log.delete.on.disable"] = "true";
+  topic_settings.try_emplace("segment.ms", std::to_string(prng_.between(20, 300)));
+  topic_settings.try_emplace("file.delete.delay.ms", std::to_string(prng_.between(0, 100)));
+  if (prng_.chance(1, 2)) {
+    const int64_t size = topic_settings.contains("retention.bytes") ? 1 : prng_.between(1, 20'000);
+    topic_settings["local.retention.bytes"] = std::to_string(size);
+  } else {
+    topic_settings["local.retention.ms"] =
+        std::to_string(topic_settings.contains("retention.ms") ? 1 : prng_.between(1, 2'000));
+  }
+}
+
+void SimulationRun::create_topics(std::vector<PermanentTopic> topics) {
   SimClient& client = world_.add_client("creator");
   size_t made = 0;
   // With a tiny replica.lag.time.max.ms, one slow sync makes the controller resign.
@@ -96,7 +123,13 @@ void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
                                          outcome.message);
         });
   };
-  for (const PermanentTopic& permanent : topics) {
+  for (PermanentTopic& permanent : topics) {
+    const bool is_tiered = tiering_.has_value() && permanent.may_be_tiered && !permanent.policy.compacted;
+    if (is_tiered) enable_tiering(permanent.settings);
+    if (is_tiered && plan_.has(Fault::tiering_switch)) {
+      tiering_->allow_gaps(permanent.name);
+      if (prng_.chance(2, 3)) permanent.settings.erase("remote.storage.enable");
+    }
     invariants_.add_topic(permanent.name, permanent.policy);
     if (permanent.policy.unclean || (profile_.replication_factor == 1 && !permanent.policy.persisted))
       fixed_topics_.insert(permanent.name);
@@ -108,6 +141,8 @@ void SimulationRun::create_topics(const std::vector<PermanentTopic>& topics) {
     create(topic, false);
     for (int32_t index = 0; index < permanent.partition_count; ++index) {
       partitions_.push_back({permanent.name, PartitionIndex(index)});
+      if (is_tiered) tiered_.push_back(partitions_.back());
+      if (is_tiered && permanent.policy.persisted) lossless_.push_back(partitions_.back());
     }
   }
   client.wakeup();
@@ -151,10 +186,11 @@ RunOutcome SimulationRun::run() {
   // Replicas cannot be placed on brokers that have not registered. Other runs get faults while their cluster forms.
   if (profile_.replication_factor > 1 || plan_.has(Fault::reassignment))
     wait([&] { return monitor_.has_formed(); }, "not all brokers are ready");
-  for (const auto phase : {&SimulationRun::begin, &SimulationRun::start_faults, &SimulationRun::run_with_faults,
-                           &SimulationRun::finish_work, &SimulationRun::inject_last_fault,
-                           &SimulationRun::check_operators, &SimulationRun::check, &SimulationRun::check_backlogs,
-                           &SimulationRun::check_replicas, &SimulationRun::check_diagnoses}) {
+  for (const auto phase :
+       {&SimulationRun::begin, &SimulationRun::start_faults, &SimulationRun::run_with_faults,
+        &SimulationRun::finish_work, &SimulationRun::inject_last_fault, &SimulationRun::check_operators,
+        &SimulationRun::check, &SimulationRun::check_bucket, &SimulationRun::check_backlogs,
+        &SimulationRun::check_replicas, &SimulationRun::check_diagnoses, &SimulationRun::end_tiering}) {
     if (!violated()) (this->*phase)();
   }
   finish();
@@ -179,6 +215,13 @@ void SimulationRun::start_faults() {
   }
   if (plan_.has(Fault::drain)) drain_.emplace(world_, monitor_, invariants_);
   if (plan_.has(Fault::voter_change)) voter_admin_.emplace(world_, invariants_);
+  if (tiered_.empty()) return;
+  history_probe_.emplace(world_, monitor_, invariants_, *tiering_, tiered_, lossless_);
+  tiering_operator_.emplace(
+      world_, monitor_, invariants_, *tiering_, plan_, faults_.counts(),
+      TieringOperator::Options{.partitions = tiered_,
+                               .source = lossless_.empty() ? "" : prng_.pick(std::span(lossless_)).topic,
+                               .may_turn_off = profile_.workload != "transactions"});
 }
 
 // Some crashes follow the clients' progress, so that even a short run has them.
@@ -211,11 +254,14 @@ void SimulationRun::finish_work() {
   if (reassigner_.has_value()) reassigner_->quiesce();
   if (voter_admin_.has_value()) voter_admin_->quiesce();
   if (tenant_.has_value()) tenant_->stop();
+  if (tiering_operator_.has_value()) tiering_operator_->quiesce();
   stop_own_faults();
   if (!wait([&] { return operations() >= kOperationsMin; }, "operations stopped")) return;
   if (prng_.chance(1, 2)) faults_.lose_last_messages(prng_.below(world_.machine_count()));
   quiesce();
   if (reassigner_.has_value()) wait([&] { return reassigner_->idle(); }, "a reassignment gets no response");
+  if (tiering_operator_.has_value())
+    wait([&] { return tiering_operator_->idle(); }, "a change of tiering gets no response");
   if (drain_.has_value() && wait([&] { return drain_->is_done(); }, "a drain does not end"))
     ++outcome_.done[drain_->is_cancelled() ? "drains cancelled" : "drains completed"];
 }
@@ -276,6 +322,39 @@ void SimulationRun::check_operators() {
     counts[Fault::voter_change] = voter_admin_->change_count();
     wait([&] { return voter_admin_->check(); }, "DescribeQuorum gets no response");
   }
+}
+
+void SimulationRun::check_bucket() {
+  if (tiered_.empty()) return;
+  history_probe_->quiesce();
+  const auto left = [&] {
+    const std::string work = tiering_->unfinished_work();
+    return work.empty() ? tiering_operator_->copy_lag() : work;
+  };
+  // A take-over or an adoption begins a leader epoch.
+  if (poll(left, Duration::from_ms(100)) && wait_until_healthy()) tiering_->check_replicas();
+}
+
+// The cache keeps a block for a minute, so only some runs wait until it is empty.
+void SimulationRun::end_tiering() {
+  if (tiered_.empty()) return;
+  tiering_operator_->end_tiering();
+  const auto left = [&] {
+    const bool is_tiered =
+        std::ranges::any_of(tiered_, [&](const auto& name) { return tiering_->find(name) != nullptr; });
+    return is_tiered ? "tiering is not turned off" : tiering_->unfinished_work();
+  };
+  if (!poll(left, Duration::from_ms(100)) || profile_.workload == "records" || !prng_.chance(1, 10)) return;
+  const auto held_memory = [&] {
+    for (size_t node = 0; node < world_.broker_count(); ++node) {
+      std::string page;
+      world_.machine(node).broker().write_metrics(page);
+      if (!page.contains("\nottla_remote_memory_bytes 0\n"))
+        return SimTrace::name(world_.id_of(node)) + " keeps memory for the bucket";
+    }
+    return std::string();
+  };
+  if (poll(held_memory, Duration::from_s(5))) ++outcome_.done["caches of the bucket emptied"];
 }
 
 // The followers' backlogs have drained in wait_until_healthy().
@@ -363,6 +442,7 @@ void SimulationRun::finish() {
   if (is_cluster()) {
     for (const auto& [what, count] : monitor_.counts()) outcome_.done[what] += count;
   }
+  if (tiering_.has_value()) outcome_.done.merge(tiering_->counts());
   outcome_.done["quorum recoveries with one node"] = faults_.lone_recovery_count();
   outcome_.done["older copies with the metadata log"] = faults_.restored_metadata_count();
   outcome_.faults = faults_.counts();

@@ -14,6 +14,7 @@
 #include "core/sim/world/workloads/drain_client.h"
 #include "core/sim/world/workloads/hostile_tenant.h"
 #include "core/sim/world/workloads/partition_clients.h"
+#include "core/sim/world/workloads/tiering_clients.h"
 #include "core/sim/world/workloads/voter_admin_client.h"
 #include "core/sim/world/workloads/workloads.h"
 
@@ -37,6 +38,8 @@ class SimulationRun {
     Invariants::TopicPolicy policy;
     std::map<std::string, std::string> settings;
     int16_t replication_factor = -1;  // -1: that of the run
+    // Only the records that Invariants has made can be checked in the bucket.
+    bool may_be_tiered = true;
   };
 
   // The workload's own settings, for all nodes.
@@ -56,7 +59,9 @@ class SimulationRun {
   // The longest time between two occasional faults.
   [[nodiscard]] virtual Duration cluster_fault_interval_max() const { return Duration::from_s(6); }
 
-  void create_topics(const std::vector<PermanentTopic>& topics);
+  // A run with tiering adds the settings for that.
+  void create_topics(std::vector<PermanentTopic> topics);
+  void enable_tiering(std::map<std::string, std::string>& topic_settings);
   // Looks up the coordinators of groups and of transactions, which makes the broker create their topics.
   void create_coordinator_topics();
   [[nodiscard]] std::vector<TopicPartition> partitions_of(std::string_view topic) const;
@@ -98,6 +103,10 @@ class SimulationRun {
   void check_backlogs();
   void check_replicas();
   void check_diagnoses();
+  void check_bucket();
+  void end_tiering();
+  // Like wait(), for a condition that takes long to check. `left` says what is missing, and is empty when nothing is.
+  bool poll(const std::function<std::string()>& left, Duration interval);
   void finish();
 
   ReplicaInvariants replica_invariants_;
@@ -107,6 +116,12 @@ class SimulationRun {
   std::optional<HostileTenant> tenant_;
   std::optional<ReassignmentClient> reassigner_;
   std::optional<VoterAdminClient> voter_admin_;
+  std::optional<TieringInvariants> tiering_;
+  std::vector<TopicPartition> tiered_;
+  // The tiered partitions that never lose an acknowledged record.
+  std::vector<TopicPartition> lossless_;
+  std::optional<HistoryProbe> history_probe_;
+  std::optional<TieringOperator> tiering_operator_;
 };
 
 template <class Request, class Response>
