@@ -370,6 +370,7 @@ TEST(EmptyFolder, leaves_a_folder_that_may_belong_to_somebody_else) {
   expect_skip(old, "version 3");
   folder.record.halt_reason = "it was halted";
   expect_skip(folder.log(RemoteLogState::emptying), "it was halted");
+  folder.record.halt_reason.clear();
   folder.bucket.objects().erase(root_key(folder.record.folder, folder.root->upload));
   expect_skip(folder.log(RemoteLogState::emptying), "lacks the root");
 }
