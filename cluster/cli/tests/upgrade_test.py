@@ -80,14 +80,23 @@ def test_nodes_send_no_end_offsets_before_their_level_is_finalized(fleet):
     eventually(lambda: finalized_features(nodes).items() >= {("share.version", 2), ("streams.version", 1)})
 
 
-def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
-    nodes = fleet(count=1, voter_count=1).start()
+def uploaded_count(nodes):
+    return json.loads(nodes.run("tier", "describe", "clicks", "--json"))["remoteEndOffset"]
+
+
+def test_a_node_starts_on_the_data_directory_of_every_level(fleet, tmp_path):
+    (tmp_path / "bucket").mkdir()
+    tiering = {"ottla.remote.url": f"file:{tmp_path}/bucket", "ottla.remote.upload.ms": 0}
+    nodes = fleet(tiering | {"remote.log.manager.task.interval.ms": 100}, count=1, voter_count=1).start()
     node = nodes[1]
     highest = int(node.metrics()["ottla_version_supported"])
     if suite.options.update:
         nodes.run("topic", "create", "orders", "--set", "retention.ms=-1")
         nodes.run("produce", "orders", input="tea\nmilk\n")
         nodes.run("group", "reset", "billing", "orders", "--to", "1")
+        nodes.run("topic", "create", "clicks", "--set", "retention.ms=-1", "--set", "remote.storage.enable=true")
+        nodes.run("produce", "clicks", input="home\n")
+        eventually(lambda: uploaded_count(nodes) == 1)
         node.stop()
         archive = LEVELS / f"{highest}.tar.gz"
         subprocess.run(
@@ -103,4 +112,5 @@ def test_a_node_starts_on_the_data_directory_of_every_level(fleet):
         node.start().await_ready()
         assert levels(nodes) == {level}
         assert nodes.run("consume", "orders") == "tea\nmilk\n"
+        assert level < 3 or uploaded_count(nodes) == 1
         eventually(lambda: nodes.total('ottla_group_lag_records{group="billing",topic="orders"}') == 1)
