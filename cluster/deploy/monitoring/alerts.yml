@@ -238,6 +238,41 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} reports logs_offline. `ottla cluster` says what to do."
 
+      - alert: OttlaRemoteLogHalted
+        expr: ottla_condition{code="remote_log_halted"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_log_halted. `ottla cluster` says what to do."
+
+      - alert: OttlaRemoteObjectsMissing
+        expr: ottla_condition{code="remote_objects_missing"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_objects_missing. `ottla cluster` says what to do."
+
+      - alert: OttlaRemoteUploadsFailing
+        expr: ottla_condition{code="remote_uploads_failing"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_uploads_failing. `ottla cluster` says what to do."
+
+      - alert: OttlaRemoteUploadsBehind
+        expr: ottla_condition{code="remote_uploads_behind"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_uploads_behind. `ottla cluster` says what to do."
+
+      - alert: OttlaRemoteReadsFailing
+        expr: ottla_condition{code="remote_reads_failing"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_reads_failing. `ottla cluster` says what to do."
+
       - alert: OttlaReplicaAhead
         expr: ottla_condition{code="replica_ahead"} > 0
         for: 1m

@@ -25,6 +25,15 @@ class RemoteLog(NamedTuple):
     waiting_bytes        about how many of those bytes are not in the bucket yet
     halt_reason          why the partition uploads and deletes nothing, or None
     problem              why its uploads fail or its leader's part is unknown, or None
+
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as bucket:
+    ...     with ottla.Cluster(settings={"ottla.remote.url": f"file:{bucket}"}) as cluster:
+    ...         clicks = cluster.create_topic("clicks", settings={"remote.storage.enable": True})
+    ...         _ = clicks.send_many([b"home", b"cart"]), cluster.advance_time(3600)
+    ...         [log] = cluster.admin.describe_remote_logs(clicks)
+    >>> log.state, log.start_offset, log.remote_end_offset, log.waiting_bytes
+    ('owned', 0, 2, 0)
     """
 
     topic: str
@@ -52,6 +61,15 @@ class RemoteTopic(NamedTuple):
     attached_as   the topics of this cluster that are attached to it
     settings      the settings that an attached topic gets
     problem       why it cannot be read, or None
+
+    >>> import tempfile
+    >>> with tempfile.TemporaryDirectory() as bucket:
+    ...     with ottla.Cluster(settings={"ottla.remote.url": f"file:{bucket}"}) as cluster:
+    ...         clicks = cluster.create_topic("clicks", settings={"remote.storage.enable": True})
+    ...         _ = clicks.send_many([b"home", b"cart"]), cluster.advance_time(3600)
+    ...         [topic] = cluster.admin.list_remote_topics()
+    >>> topic.name, topic.partitions, topic.owned_as
+    ('clicks', 1, 'clicks')
     """
 
     name: str | None
@@ -64,7 +82,7 @@ class RemoteTopic(NamedTuple):
     problem: str | None
 
 
-class _Rows[T: (RemoteLog, RemoteTopic)](Displayable, list[T]):
+class _Rows[T: RemoteLog | RemoteTopic](Displayable, list[T]):
     """A list that `print` and a notebook show as a table. The table leaves out the columns that are empty."""
 
     def __init__(self, rows: list[T], noun: str, where: str = "") -> None:
