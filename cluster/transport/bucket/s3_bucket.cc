@@ -208,6 +208,8 @@ class S3Bucket final : public Bucket {
         code.empty() ? "status " + std::to_string(response.status) : code + ": " + xml_text(response.body, "Message");
     if (const auto region = header_of(response, "x-amz-bucket-region"); region.has_value() && region != aws_.region())
       why.append(" AWS_REGION must be ").append(*region);
+    // A condition continues this text.
+    if (why.ends_with('.')) why.pop_back();
     return failure(may_pass ? BucketError::unavailable : BucketError::refused,
                    url(key) + ": " + credentials.hidden_in(std::move(why)));
   }
