@@ -150,6 +150,12 @@ class RawClient:
         )
         assert struct.unpack_from(">h", response, len(response) - 2)[0] == 0
 
+    def list_offset(self, topic, timestamp, partition=0):
+        """-1 if there is an error. Only the flexible versions know the special timestamps of tiered storage."""
+        name = bytes([len(topic) + 1]) + topic.encode()
+        body = struct.pack(">xibB", -1, 0, 2) + name + struct.pack(">Biiqxxx", 2, partition, -1, timestamp)
+        return struct.unpack_from(">q", self.request(2, 9, body), 6 + len(name) + 15)[0]
+
     def fetch_body(self, topic, offset, wait_ms=500, size=1 << 20, partition=0):
         return (
             struct.pack(">iiiibi", -1, wait_ms, 1, size, 0, 1)

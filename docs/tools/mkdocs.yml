@@ -235,6 +235,7 @@ nav:
       - internals/sql-benchmark/report.md
       - internals/connectors-benchmark/report.md
       - internals/queues-benchmark/report.md
+      - internals/tiering-benchmark/report.md
       - internals/decisions.md
       - internals/code-map.md
       - internals/glossary.md
