@@ -170,8 +170,8 @@ stress-scrub: test-env ## Measure the comparison of replicas with (1,000,000) ke
 stress-mirror: test-env java-clients ## Move and restore applications, with (100) kills of copiers and leaders
 	@$(STRESS) $(BROKER)/copies/migration_test.py $(BROKER)/copies/drill_test.py
 
-stress-s3: test-env ## Back up to MinIO and SeaweedFS for (20) seconds, and restore; needs micromamba
-	@$(STRESS) $(BROKER)/copies/s3_stores.py
+stress-s3: test-env java-clients ## Back up to MinIO and SeaweedFS, and tier to them through (50) kills; needs micromamba
+	@$(STRESS) $(BROKER)/copies/s3_stores.py $(BROKER)/copies/s3_tiering.py
 
 stress-oauth: test-env java-clients ## Produce for (10) token lifetimes while Keycloak rotates its key twice
 	@.ci/setup keycloak
@@ -205,7 +205,7 @@ stress-flink: test-env ## Compare the results of queries on Ottla and on Apache 
 
 ##@ Measure. AGAINST=path/to/ottla compares two builds, ONLY=pattern picks scenarios, and OUT=folder gets the report
 .PHONY: bench bench-scale bench-queues bench-registry bench-mirror bench-sql bench-micro bench-failover bench-quotas \
-        bench-console bench-connectors
+        bench-console bench-connectors bench-tiering
 
 BENCH = $(PYTHON) cluster/bench/bench.py $(if $(AGAINST),--against '$(AGAINST)') $(if $(ONLY),--only '$(ONLY)') \
         $(if $(SIZES),--sizes '$(SIZES)') $(if $(OUT),--out '$(OUT)')
@@ -225,6 +225,10 @@ bench-registry: bench-build ## The schema registry
 
 bench-mirror: bench-build ## Mirrors
 	@$(BENCH) --suite mirror
+
+bench-tiering: bench-build ## Tiered storage with a slow store, against Apache Kafka
+	@.ci/setup kafka-tests
+	@$(BENCH) --suite tiering
 
 bench-sql: bench-build ## Continuous SQL
 	@$(BENCH) --suite sql

@@ -29,6 +29,13 @@ def seaweedfs(folder, port):
     return [SERVERS / "weed", "server", f"-dir={folder}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3", *options]
 
 
+def curl(path, *words):
+    """Sends a signed request to the server that bucket() has started. Returns the finished process."""
+    command = ["curl", "-sf", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY}:{SECRET}"]
+    command += ["-Hx-amz-content-sha256:UNSIGNED-PAYLOAD", f"{os.environ['AWS_ENDPOINT_URL']}/{path}"]
+    return subprocess.run([*command, *words], capture_output=True)
+
+
 @contextlib.contextmanager
 def bucket(name, tmp_path, monkeypatch, program=minio):
     """Starts a server with this empty bucket, sets the standard AWS variables for it, and yields its process."""
@@ -44,14 +51,11 @@ def bucket(name, tmp_path, monkeypatch, program=minio):
     with (tmp_path / "store.log").open("w") as log:
         server = subprocess.Popen(program(folder, port), env=environment, stdout=log, stderr=log, cwd=folder)
     try:
-        put = ["curl", "-sf", "--noproxy", "*", "-XPUT", "--aws-sigv4", "aws:amz:us-east-1:s3", f"-u{KEY}:{SECRET}"]
-        put += ["-Hx-amz-content-sha256:UNSIGNED-PAYLOAD"]
-        url = f"http://127.0.0.1:{port}/{name}"
         # SeaweedFS has buckets long before it has volumes, which only a large object needs.
         (tmp_path / "first").write_bytes(os.urandom(10_000_000))
-        for words in ([url], [f"{url}/first", f"-T{tmp_path}/first"]):
-            eventually(lambda: subprocess.run([*put, *words], capture_output=True).returncode == 0, "the store")
-        eventually(lambda: subprocess.run([*put, "-XDELETE", f"{url}/first"]).returncode == 0, "an empty bucket")
+        first = f"{name}/first"
+        for words in ([name, "-XPUT"], [first, f"-T{tmp_path}/first"], [first, "-XDELETE"]):
+            eventually(lambda: curl(*words).returncode == 0, "the store")
         yield server
     finally:
         server.kill()

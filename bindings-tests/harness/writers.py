@@ -56,11 +56,10 @@ class Topic:
     Each has three replicas, two of which must be in sync, and all prefer the same leader.
     """
 
-    def __init__(self, confluent, nodes, leader=1):
+    def __init__(self, confluent, nodes, leader=1, partition_count=3, config=None):
         self.admin = confluent.admin.AdminClient({"bootstrap.servers": nodes.address, **FAST_RECONNECT})
-        topic = confluent.admin.NewTopic(
-            "t", 3, replica_assignment=[[leader, *others(leader)]] * 3, config={"min.insync.replicas": "2"}
-        )
+        replicas, config = [[leader, *others(leader)]] * partition_count, {"min.insync.replicas": "2"} | (config or {})
+        topic = confluent.admin.NewTopic("t", partition_count, replica_assignment=replicas, config=config)
         for future in self.admin.create_topics([topic]).values():
             future.result(TIMEOUT_SECONDS)
 
