@@ -57,6 +57,7 @@ ottla_smoke_tests(core/sim/world                 replication_test simulation_tes
 ottla_smoke_tests(core/sim/lab                   lab_test)
 ottla_smoke_tests(cluster/transport/net          loop_test echo_handler_testing test_client_testing)
 ottla_smoke_tests(cluster/transport/http         port_test)
+ottla_smoke_tests(cluster/transport/bucket       aws_test)
 ottla_smoke_tests(cluster/schema                 value_text_test)
 ottla_smoke_tests(cluster/transport/rpc          convert_test)
 ottla_smoke_tests(cluster/clients/admin          admin_test)

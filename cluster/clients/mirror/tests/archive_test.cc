@@ -1,33 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "cluster/clients/mirror/archive/aws.h"
 #include "cluster/clients/mirror/archive/format.h"
 
 namespace ottla::mirror {
 namespace {
-
-std::string signature_of(HttpRequest request, const std::string& host, const std::string& service,
-                         const std::string& secret) {
-  const std::string empty_hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-  if (service == "s3")
-    request.headers.insert(request.headers.end(),
-                           {{"x-amz-date", "20130524T000000Z"}, {"x-amz-content-sha256", empty_hash}});
-  const std::string authorization = sign_v4(request, host, empty_hash, {"us-east-1", service}, {"KEY", secret});
-  return authorization.substr(authorization.rfind('=') + 1);
-}
-
-// The examples of S3's API reference, and `get-vanilla` of AWS's test suite for Signature Version 4.
-TEST(SigV4, gives_the_signatures_that_aws_publishes) {
-  const std::string secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
-  const std::string host = "examplebucket.s3.amazonaws.com";
-  EXPECT_EQ(signature_of({"GET", "/test.txt", {{"range", "bytes=0-9"}}}, host, "s3", secret),
-            "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
-  EXPECT_EQ(signature_of({"GET", "/?max-keys=2&prefix=J"}, host, "s3", secret),
-            "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
-  EXPECT_EQ(signature_of({"GET", "/", {{"x-amz-date", "20150830T123600Z"}}}, "example.amazonaws.com", "service",
-                         "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"),
-            "5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31");
-}
 
 // Archives that users have must stay readable.
 template <class File>

@@ -29,8 +29,11 @@ sim::WorldOptions world_options(size_t machine_count) {
 
 // --- The bucket
 
-void SimBucket::change(const std::function<void()>& apply) {
-  if (!prng_.chance(faults_in_100, 100)) return apply();
+BucketResult<> SimBucket::change(const std::function<void()>& apply) {
+  if (!prng_.chance(faults_in_100, 100)) {
+    apply();
+    return {};
+  }
   if (const uint64_t fault = prng_.below(3); fault == 0) {
     apply();
   } else if (fault == 1) {
@@ -38,33 +41,34 @@ void SimBucket::change(const std::function<void()>& apply) {
     clusters_.source.clock().after(Duration::from_ms(prng_.between(1, 3'000)),
                                    [this, apply] { apply(), --late_count; });
   }
-  throw Error(ErrorCode::transport, "the bucket does not respond");
+  return Failure(BucketError{BucketError::unavailable, "the bucket does not respond"});
 }
 
-void SimBucket::put(const std::string& key, const std::string& bytes) {
-  change([this, key, bytes] {
-    if (files.try_emplace(key, bytes).first->second != bytes) violation = key + " is written twice";
+BucketResult<> SimBucket::put(const std::string& key, BytesView bytes, const Cancelled&) {
+  return change([this, key, text = std::string(bytes.text())] {
+    if (files.try_emplace(key, text).first->second != text) violation = key + " is written twice";
   });
 }
 
-std::string SimBucket::get(const std::string& key) {
-  change([] {});
-  if (!files.contains(key)) throw Error(ErrorCode::resource_not_found, url(key) + " is missing");
-  return files.at(key);
+BucketResult<Bytes> SimBucket::get(const std::string& key, std::optional<Range>, const Cancelled&) {
+  OTTLA_TRY_DONE(change([] {}));
+  if (!files.contains(key)) return Failure(BucketError{BucketError::missing, url(key) + " is missing"});
+  return Bytes::copy_of(BytesView::of(files.at(key)));
 }
 
-std::vector<std::string> SimBucket::list(const std::string& folder, const std::string& after) {
+BucketResult<Bucket::Listing> SimBucket::list(const std::string& folder, Listed, const std::string& after,
+                                              const Cancelled&) {
   constexpr size_t kPageSize = 20;
-  change([] {});
+  OTTLA_TRY_DONE(change([] {}));
   std::vector<std::string> names;
   for (auto at = files.upper_bound(folder + "/" + after);
        at != files.end() && at->first.starts_with(folder + "/") && names.size() < kPageSize; ++at)
     names.push_back(at->first.substr(folder.size() + 1));
-  return names;
+  return Listing{names, names.size() == kPageSize};
 }
 
-void SimBucket::remove(const std::string& key) {
-  change([this, key] { removed_count += files.erase(key); });
+BucketResult<> SimBucket::remove(const std::string& key, const Cancelled&) {
+  return change([this, key] { removed_count += files.erase(key); });
 }
 
 // --- Processes

@@ -28,10 +28,10 @@ class SimBucket final : public Bucket {
  public:
   SimBucket(TwoClusters& clusters, uint64_t seed) : clusters_(clusters), prng_(seed) {}
 
-  void put(const std::string& key, const std::string& bytes) override;
-  std::string get(const std::string& key) override;
-  std::vector<std::string> list(const std::string& folder, const std::string& after) override;
-  void remove(const std::string& key) override;
+  BucketResult<> put(const std::string& key, BytesView bytes, const Cancelled&) override;
+  BucketResult<Bytes> get(const std::string& key, std::optional<Range>, const Cancelled&) override;
+  BucketResult<Listing> list(const std::string& folder, Listed, const std::string& after, const Cancelled&) override;
+  BucketResult<> remove(const std::string& key, const Cancelled&) override;
   [[nodiscard]] std::string url(const std::string& key) const override { return "sim/" + key; }
 
   std::map<std::string, std::string> files;
@@ -41,7 +41,7 @@ class SimBucket final : public Bucket {
   std::string violation;
 
  private:
-  void change(const std::function<void()>& apply);
+  BucketResult<> change(const std::function<void()>& apply);
 
   TwoClusters& clusters_;
   Prng prng_;

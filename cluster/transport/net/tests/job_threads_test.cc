@@ -61,6 +61,22 @@ TEST(JobThreads, return_jobs_to_their_own_submitter) {
   EXPECT_FALSE(a.any_finished());
 }
 
+TEST(JobThreads, are_made_when_jobs_wait_and_end_when_idle) {
+  constexpr uint64_t kJobs = 6;
+  JobThreads threads(1, 64, std::chrono::milliseconds(20));
+  JobThreads::Submitter submitter(threads, [] {});
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(threads.count(), 1U);
+    // No job ends before all have begun, so each needs a thread.
+    const auto all_begun = std::make_shared<std::latch>(kJobs + 1);
+    for (uint64_t i = 0; i < kJobs; ++i) submitter.start(JobId(i), steps(1, [=] { all_begun->arrive_and_wait(); }));
+    EXPECT_LE(threads.count(), kJobs);
+    all_begun->arrive_and_wait();
+    for (int waited = 0; threads.count() > 1 && waited < 30'000; ++waited)
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+}
+
 // A compaction may run for minutes, and a sync must not wait for it.
 TEST(JobThreads, let_short_jobs_pass_between_the_steps_of_long_ones) {
   JobThreads threads(1);
