@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/protocol/wire/messages/01_fetch.h"
+#include "core/protocol/wire/messages/02_list_offsets.h"
 
 namespace ottla {
 
@@ -320,9 +321,47 @@ void Fetcher::on_response(BrokerId broker, const ClientResponse& raw_response, c
       if (fetched.error == ErrorCode::none && end >= 0 && requested.contains(partition))
         last_responses_[partition] = {Offset(end), topic.topic_id};
       fetched.is_drained = is_empty && fetched.error == ErrorCode::none && !is_preferred_replica;
-      on_partition_data(partition, std::move(fetched), requested);
+      if (requested.contains(partition) && may_be_loading(fetched, Offset(end))) {
+        confirm_drained(std::move(fetched), requested.at(partition));
+      } else {
+        on_partition_data(partition, std::move(fetched), requested);
+      }
     }
   }
+}
+
+// An empty response below the end means that compaction has removed the last batches. But it also means that the broker
+// is still loading them from tiered storage, and a reader that took that for its end would skip them.
+bool Fetcher::may_be_loading(const CompletedFetch& fetched, Offset readable_end) const {
+  constexpr wire::Version kLocalStartMinVersion = 8;
+  const auto found = fetch_states_.find(fetched.partition);
+  if (!fetched.is_drained || found == fetch_states_.end()) return false;
+  const FetchState& fetch_state = found->second;
+  return fetch_state.position && fetch_state.end &&
+         fetch_state.position->offset < std::min(readable_end, *fetch_state.end) &&
+         network_.version_for<wire::ListOffsetsRequest>(fetched.source).value_or(0) >= kLocalStartMinVersion;
+}
+
+// The response counts only if the same leader has the position on its disk. The partition is not fetched meanwhile.
+void Fetcher::confirm_drained(CompletedFetch fetched, RequestedPosition requested) {
+  constexpr Timestamp kOffsetEarliestLocal = Timestamp::from_ms(-4);
+  const TopicPartition partition = fetched.partition;
+  FetchState& fetch_state = fetch_states_.at(partition);
+  if (fetch_state.generation != requested.generation) return;
+  fetch_state.not_before = Instant::never();
+  ++pending_resets_;
+  const auto done = [this, fetched = std::move(fetched), requested](const OffsetOutcome& local_start) {
+    --pending_resets_;
+    const auto found = fetch_states_.find(fetched.partition);
+    if (found == fetch_states_.end() || found->second.generation != requested.generation) return;
+    const bool is_known = local_start.error == ErrorCode::none;
+    found->second.not_before = network_.now() + (is_known ? Duration() : options_.retry_backoff);
+    const ClientPartition* known = metadata_.find(fetched.partition);
+    if (is_known && local_start.offset <= requested.position.offset && known != nullptr &&
+        known->leader == fetched.source)
+      on_partition_data(fetched.partition, CompletedFetch(fetched), {{fetched.partition, requested}});
+  };
+  admin_.list_offset(partition, kOffsetEarliestLocal, kResetTimeout, done);
 }
 
 void Fetcher::on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched,

@@ -168,6 +168,8 @@ class Fetcher {
   void on_response(BrokerId broker, const ClientResponse& raw_response, const RequestedPositions& requested);
   void fail_partition(const TopicPartition& partition, FetchState& fetch_state, ErrorCode error);
   void drop_fetched(const TopicPartition& partition);
+  [[nodiscard]] bool may_be_loading(const CompletedFetch& fetched, Offset readable_end) const;
+  void confirm_drained(CompletedFetch fetched, RequestedPosition requested);
   void on_partition_data(const TopicPartition& partition, CompletedFetch&& fetched,
                          const RequestedPositions& requested);
 

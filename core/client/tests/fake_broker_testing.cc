@@ -267,7 +267,8 @@ Bytes FakeBroker::list_offsets(const wire::RequestHeader& header, BytesView body
       topic_of({}, request.topics[0].name)->partitions.at(static_cast<size_t>(requested.partition_index));
   wire::ListOffsetsResponse::Partition result;
   result.partition_index = requested.partition_index;
-  result.offset = requested.timestamp == -2 ? partition.start.value() : partition.end.value();
+  const bool wants_start = requested.timestamp == -2 || requested.timestamp == -4;
+  result.offset = wants_start ? partition.start.value() : partition.end.value();
   if (requested.timestamp == -1) result.leader_epoch = partition.epoch.value();
   if (requested.timestamp >= 0) {
     const auto at = std::ranges::find_if(partition.batches, [&](const Bytes& batch) {
