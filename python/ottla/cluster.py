@@ -30,6 +30,7 @@ from ottla._sql import SqlApi, SqlSessions, sessions_of
 from ottla.connection import Connection, connect
 from ottla.errors import Error, InUseError
 from ottla.faults._base import Fault, Node, Seconds, is_recording
+from ottla.faults._buckets import BucketFaults
 from ottla.faults._chaos import ChaosFaults
 from ottla.faults._cluster import ClusterFaults
 from ottla.faults._disks import DiskFaults
@@ -77,33 +78,39 @@ class NetworkPartition:
             self.heal()
 
 
-class Cluster(ClientApi, SqlApi, RequestFaults, ClusterFaults, DiskFaults, TimeFaults, ChaosFaults, Displayable):
+class Cluster(
+    ClientApi, SqlApi, RequestFaults, ClusterFaults, DiskFaults, BucketFaults, TimeFaults, ChaosFaults, Displayable
+):
     """A Kafka-compatible cluster inside this process. It also has every method of a `Connection`.
 
     By default it listens on a free port on 127.0.0.1 and keeps its data in a temporary directory, which is removed on
     close. If the process is killed, the next cluster removes that directory. With a `path`, the data persists.
 
-    nodes      the number of nodes, from 1 to 100. They all run in this process, and each is a broker. With up to nine
-               nodes, all are voters; with more, the first five are. Each node gets a subdirectory of `path`. With more
-               than nine nodes, the process's soft limit on file descriptors is raised to the hard limit
-    port       the client port to use instead of a free one. Each additional node takes the next port
-    topics     topics to create if they do not exist: a list of names, or a dictionary from name to partition count
-    restore    a backup to start from: the directory or "s3://BUCKET/PREFIX" written by `ottla backup`, or an `Archive`
-    secure     if True, clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. The admin's
-               credentials are in `config`
-    path       the log directory (the log.dirs setting). It is created if its parent exists
-    settings   settings under their Kafka names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a path,
-               or a list of these. None means the default. docs/reference/settings.md in the sources lists all settings.
-               For a node setting that takes a single value, a list has the value of each node: ["a", "b", "c"] for
-               broker.rack. A name such as "node.2.broker.rack" sets any setting for that node alone
-    log        a callable that receives each log line as (level, line). The level is a `logging` level, so you can pass
-               logging.getLogger("ottla").log. The callable runs on one of the cluster's threads and blocks it, so keep
-               it short and do not close the cluster from it. The ottla.log.level setting (default: info) is the lowest
-               level that is logged
-    keywords   more settings, with underscores in place of dots: log_retention_ms=1000
-    client     settings for the cluster's own connection: {"compression.type": "zstd"}. You can also pass a client-only
-               setting with the other settings: max_request_size=5_000_000. There, a name that both nodes and clients
-               have refers to the node setting
+    nodes        the number of nodes, from 1 to 100. They all run in this process, and each is a broker. With up to nine
+                 nodes, all are voters; with more, the first five are. Each node gets a subdirectory of `path`. With
+                 more than nine nodes, the process's soft limit on file descriptors is raised to the hard limit
+    port         the client port to use instead of a free one. Each additional node takes the next port
+    topics       topics to create if they do not exist: a list of names, or a dictionary from name to partition count
+    restore      a backup to start from: the directory or "s3://BUCKET/PREFIX" written by `ottla backup`, or an
+                 `Archive`
+    remote_url   the bucket for topics with remote.storage.enable (the ottla.remote.url setting): "s3://BUCKET/PREFIX",
+                 or a directory as a path or a "file:" URL. The directory is created if its parent exists, and is kept
+                 on close. For S3, the AWS_* environment variables are read when a node starts
+    secure       if True, clients need TLS and SASL, and ACLs apply, as with `ottla node --secure`. The admin's
+                 credentials are in `config`
+    path         the log directory (the log.dirs setting). It is created if its parent exists
+    settings     settings under their Kafka names: {"log.retention.ms": 1000}. A value is a str, a number, a bool, a
+                 path, or a list of these. None means the default. docs/reference/settings.md in the sources lists all
+                 settings. For a node setting that takes a single value, a list has the value of each node: ["a", "b",
+                 "c"] for broker.rack. A name such as "node.2.broker.rack" sets any setting for that node alone
+    log          a callable that receives each log line as (level, line). The level is a `logging` level, so you can
+                 pass logging.getLogger("ottla").log. The callable runs on one of the cluster's threads and blocks it,
+                 so keep it short and do not close the cluster from it. The ottla.log.level setting (default: info) is
+                 the lowest level that is logged
+    keywords     more settings, with underscores in place of dots: log_retention_ms=1000
+    client       settings for the cluster's own connection: {"compression.type": "zstd"}. You can also pass a
+                 client-only setting with the other settings: max_request_size=5_000_000. There, a name that both nodes
+                 and clients have refers to the node setting
 
     Raises ottla.Error: a SettingError for an invalid setting, or an InUseError if the path or an address is in use.
 
@@ -128,6 +135,7 @@ class Cluster(ClientApi, SqlApi, RequestFaults, ClusterFaults, DiskFaults, TimeF
         port: int | None = None,
         topics: Iterable[TopicOrName] | Mapping[str, int] = (),
         restore: str | os.PathLike[str] | Archive | None = None,
+        remote_url: str | os.PathLike[str] | None = None,
         secure: bool = False,
         client: Mapping[str, SettingValue] | None = None,
         **keywords: SettingValue,
@@ -139,7 +147,8 @@ class Cluster(ClientApi, SqlApi, RequestFaults, ClusterFaults, DiskFaults, TimeF
         if nodes > _FEW_NODES or sys.platform == "darwin":  # which gives a process only 256
             _raise_descriptor_limit()
         divide = functools.partial(values_of_nodes, nodes)
-        pairs = list(pairs_of(path, settings, {"ottla_secure": secure or None, **keywords}, divide))
+        named = {"ottla_secure": secure or None, "ottla.remote.url": _url_of_bucket(remote_url)}
+        pairs = list(pairs_of(path, settings, {**named, **keywords}, divide))
         if port is not None:
             pairs.append(_listener_at(port, dict(pairs)))
         self._first_topics = _partitions_by_name(topics)
@@ -490,6 +499,14 @@ def _partitions_by_name(topics: Iterable[TopicOrName] | Mapping[str, int]) -> di
         raise TypeError(f'topics: expects a list or a dictionary, as in ["orders"] or {{"orders": 3}}, not {topics!r}')
     given: Mapping[Any, int | None] = topics if isinstance(topics, Mapping) else dict.fromkeys(topics)
     return {topic_name(topic, "topics"): partitions for topic, partitions in given.items()}
+
+
+def _url_of_bucket(location: str | os.PathLike[str] | None) -> str | None:
+    if location is None or (isinstance(location, str) and (":" in location.partition("/")[0] or not location)):
+        return location
+    if not isinstance(location, (str, os.PathLike)):
+        raise TypeError(f'remote_url must be a path or "s3://BUCKET/PREFIX", not {type(location).__name__}')
+    return pathlib.Path(location).absolute().as_uri()
 
 
 def _raise_descriptor_limit() -> None:
