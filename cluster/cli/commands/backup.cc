@@ -28,6 +28,7 @@ struct ArchiveOptions : CopyCommandOptions {
   std::optional<Duration> interval;
   std::optional<Duration> keep;
   std::vector<std::string> anew;
+  std::vector<std::string> no_records;
   std::string metrics;
   std::string until;
   bool salvages = false;
@@ -64,6 +65,7 @@ void back_up_cluster(const ArchiveOptions& options) {
   if (options.archive.empty()) throw CommandError("backup needs an archive: a directory, or s3://BUCKET/PREFIX");
   mirror::BackupOptions backup{options.copy_options(), options.keep};
   if (!options.anew.empty()) backup.anew = mirror::TopicFilter(options.anew, {});
+  if (!options.no_records.empty()) backup.no_records = mirror::TopicFilter(options.no_records, {});
   const Duration interval = options.interval.value_or(Duration::from_s(60));
   std::optional<BackupMetrics> metrics;
   if (!options.metrics.empty()) metrics.emplace(options.metrics, interval);
@@ -220,6 +222,12 @@ void add_backup_command(CLI::App& program, int& exit_code) {
       ->add_option(
           "--anew", options->anew,
           "Copy these topics again from the beginning. Use it if they were truncated, or are damaged in the archive.")
+      ->type_name("PATTERN")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--no-records", options->no_records,
+                   "Back up only the schemas and group offsets of these topics. Use it for tiered topics, whose "
+                   "records are attached from their bucket after a disaster.")
       ->type_name("PATTERN")
       ->allow_extra_args(false);
   add_copy_options(*command, *options, false);

@@ -256,6 +256,7 @@ class BackupPass {
     std::erase(all, "");
     if (options_.anew)
       std::ranges::move(options_.anew->unmatched(catalog_.topics, "the source"), std::back_inserter(all));
+    add_omission_warnings(all);
     std::ranges::move(options_.topics.unmatched(catalog_.topics, "the source"), std::back_inserter(all));
     if (!catalog_.other_topics.empty())
       all.push_back("left out " + names_text(catalog_.other_topics) + " because of --topics and --exclude");
@@ -353,7 +354,22 @@ class BackupPass {
     }
   }
 
-  // Null: it is not copied.
+  [[nodiscard]] bool omits_records(const std::string& topic) const {
+    return options_.no_records && options_.no_records->matches(topic);
+  }
+
+  void add_omission_warnings(std::vector<std::string>& warnings) const {
+    if (!options_.no_records) return;
+    std::ranges::move(options_.no_records->unmatched(catalog_.topics, "the source"), std::back_inserter(warnings));
+    std::vector<std::string> untiered;
+    for (const auto& [name, topic] : catalog_.topics) {
+      if (omits_records(name) && !topic.is_tiered()) untiered.push_back(name);
+    }
+    if (!untiered.empty())
+      warnings.push_back("--no-records leaves out the records of topics that no bucket has: " + names_text(untiered));
+  }
+
+  // Returns null if the topic's records are not copied.
   std::shared_ptr<Topic> plan_topic(const SourceTopic& source) {
     if (source.settings.empty()) {
       add_problem("topic " + source.name + " is not copied, because the source does not show its settings");
@@ -373,11 +389,20 @@ class BackupPass {
       found->second = empty;
       forget_offsets(source.name);
     }
-    topic->archived = !is_new && !is_replaced && is_asked ? &topic->anew.emplace(empty) : &found->second;
+    const bool had_records = !found->second.omits_records;
+    if (!is_new && had_records == omits_records(source.name)) {
+      if (had_records && !is_replaced)
+        host_.warn("the backups of topic " + source.name +
+                   " no longer have its records. `ottla restore --until` can still restore the earlier ones");
+      found->second = empty;
+    }
+    found->second.omits_records = omits_records(source.name);
+    topic->archived = !found->second.omits_records && !is_new && !is_replaced && is_asked ? &topic->anew.emplace(empty)
+                                                                                          : &found->second;
     topic->archived->settings = source.settings;
     topic->archived->replica_count = source.replica_count;
     topic->archived->partitions.resize(std::max<size_t>(topic->archived->partitions.size(), source.partition_count));
-    return topic;
+    return topic->archived->omits_records ? nullptr : topic;
   }
 
   void forget_offsets(const std::string& topic) {

@@ -11,6 +11,8 @@ namespace ottla::mirror {
 struct BackupOptions : CopyOptions {
   std::optional<Duration> keep{};     // nothing: no backup is removed
   std::optional<TopicFilter> anew{};  // the first backup copies these topics from their beginning
+  // Only the schemas and the group offsets of these topics are copied, because their records are in a bucket.
+  std::optional<TopicFilter> no_records{};
 };
 
 // Adds what the source has got since the newest backup, and then removes what is no longer kept. The manifest's problems

@@ -7,6 +7,7 @@
 #include "cluster/clients/admin/settings.h"
 #include "cluster/clients/admin/text.h"
 #include "cluster/clients/admin/topics.h"
+#include "core/foundation/base/ascii.h"
 #include "core/foundation/model/handles/topics.h"
 #include "core/foundation/model/limits/units.h"
 #include "core/foundation/model/settings_values.h"
@@ -17,12 +18,14 @@ namespace {
 
 // These are copied even if the topic has them from its cluster, because the target may have other defaults.
 constexpr std::string_view kSettingsOfRecords[] = {
-    "cleanup.policy",        "retention.ms",      "retention.bytes",       "delete.retention.ms",
-    "min.compaction.lag.ms", "max.message.bytes", "message.timestamp.type"};
+    "cleanup.policy",        "retention.ms",         "retention.bytes",        "delete.retention.ms",
+    "min.compaction.lag.ms", "max.message.bytes",    "message.timestamp.type", "remote.storage.enable",
+    "local.retention.ms",    "local.retention.bytes"};
 
 // These belong to an operation of the topic's own cluster.
 bool is_setting_of_cluster(std::string_view name) {
-  return name.ends_with(".throttled.replicas") || name.starts_with("ottla.mirror.");
+  return name.ends_with(".throttled.replicas") || name.starts_with("ottla.mirror.") ||
+         name == "remote.log.copy.disable" || name == "remote.log.delete.on.disable";
 }
 
 void add_setting(SourceTopic& topic, const admin::SettingInfo& setting) {
@@ -37,9 +40,8 @@ void add_setting(SourceTopic& topic, const admin::SettingInfo& setting) {
   if (!is_own) topic.inherited_settings.insert(setting.name);
   topic.settings.try_emplace(std::string(settings::kOriginId.name), topic.id.text());
   SettingValues values(SettingScope::topic, SettingProfile::node);
-  const bool has_no_effect = setting.name.starts_with("remote.") || setting.name.starts_with("local.retention.") ||
-                             setting.name == "message.format.version" ||
-                             setting.name == "message.downconversion.enable";
+  const bool has_no_effect =
+      setting.name == "message.format.version" || setting.name == "message.downconversion.enable";
   if (!has_no_effect && values.set(setting.name, *setting.value, ConfigSource::dynamic_topic).ok()) {
     topic.settings[setting.name] = *setting.value;
   } else {
@@ -108,6 +110,15 @@ bool SourceTopic::is_compacted() const {
   return policy != settings.end() && policy->second.find("compact") != std::string::npos;
 }
 
+bool SourceTopic::is_tiered() const {
+  const auto found = settings.find("remote.storage.enable");
+  return found != settings.end() && equals_ignore_case(found->second, "true");
+}
+
+bool is_tiering_setting(std::string_view name) {
+  return name.starts_with("remote.") || name.starts_with("local.retention.");
+}
+
 Duration SourceTopic::delete_retention() const {
   const auto found = settings.find("delete.retention.ms");
   return Duration::from_ms(found == settings.end() ? 0 : read_integer(found->second).value_or(0));
@@ -157,6 +168,10 @@ Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(co
               });
         };
         return for_each_in_turn(in_chunks(names, 200), 1, add_settings).then([catalog](Done) {
+          for (auto& [name, topic] : catalog->topics) {
+            if (!topic.is_tiered())
+              std::erase_if(topic.settings, [](const auto& setting) { return is_tiering_setting(setting.first); });
+          }
           return std::move(*catalog);
         });
       });

@@ -48,6 +48,9 @@ class TopicFilter {
 
 using Settings = std::map<std::string, std::string>;
 
+// Whether the setting has an effect only on a tiered topic. A SourceTopic that is not tiered has none of these.
+bool is_tiering_setting(std::string_view name);
+
 struct SourceTopic {
   std::string name;
   Uuid id{};
@@ -62,6 +65,7 @@ struct SourceTopic {
   bool is_ottla = false;
 
   [[nodiscard]] bool is_compacted() const;
+  [[nodiscard]] bool is_tiered() const;
   [[nodiscard]] Duration delete_retention() const;
 };
 
@@ -76,6 +80,10 @@ struct TopicCatalog {
   Uuid founding{};                          // zero: the cluster does not name it
   // The ids of all topics that are not in `topics`, with the internal ones first.
   std::vector<Uuid> other_ids{};
+
+  [[nodiscard]] bool has_tiered_topics() const {
+    return std::ranges::any_of(topics, [](const auto& topic) { return topic.second.is_tiered(); });
+  }
 };
 Future<TopicCatalog> fetch_catalog(const Cluster& cluster, std::function<bool(const std::string&)> is_wanted);
 // Like the function above, but it wants no topic. That is enough to recognize the cluster.

@@ -70,6 +70,7 @@ class Copier {
     return host_.await(future);
   }
 
+  TopicCatalog fit_to_target(TopicCatalog source, const TopicCatalog& target);
   bool follow_topics();
   void follow_topic(const SourceTopic& present, const TopicCatalog& source);
   void create_topics(const TopicCatalog& source, const TopicCatalog& target);
@@ -132,6 +133,13 @@ bool looks_promoted(const TopicCatalog& target, const TopicCatalog& source) {
   return shares_a_name;
 }
 
+TopicCatalog Copier::fit_to_target(TopicCatalog source, const TopicCatalog& target) {
+  const std::string warning =
+      fit_tiering(source, target, source.has_tiered_topics() && await(fetch_has_bucket(target_)));
+  if (!warning.empty()) replicator_.warn_once(warning);
+  return source;
+}
+
 // Returns false when all mirrors have been promoted. The target comes first, because the source may be gone.
 bool Copier::follow_topics() {
   const auto is_wanted = [filter = options_.topics](const std::string& name) { return filter.matches(name); };
@@ -148,7 +156,7 @@ bool Copier::follow_topics() {
   if (!mirrored_.empty() && promoted_.size() == mirrored_.size()) return false;
 
   const Instant began = host_.now();
-  const TopicCatalog source = await(fetch_catalog(source_, is_wanted));
+  const TopicCatalog source = fit_to_target(await(fetch_catalog(source_, is_wanted)), target);
   for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
   for (const std::string& text : options_.topics.unmatched(source.topics, "the source"))
     replicator_.warn_once("so far, " + text);
@@ -528,7 +536,7 @@ void Copier::follow_promoted_topics(std::vector<MirrorTopic>& topics) {
   const auto is_wanted = [names](const std::string& name) { return names->contains(name); };
   const Future<TopicCatalog> fetching_source = fetch_catalog(source_, is_wanted);
   const TopicCatalog target = await(fetch_catalog(target_, is_wanted));
-  const TopicCatalog source = await(fetching_source);
+  const TopicCatalog source = fit_to_target(await(fetching_source), target);
   for (const std::string& warning : warnings_about(source, source_)) replicator_.warn_once(warning);
   for (MirrorTopic& topic : topics) {
     const auto token = MirrorToken::parse(topic.token);

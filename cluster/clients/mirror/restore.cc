@@ -2,7 +2,9 @@
 
 #include <deque>
 
+#include "cluster/clients/admin/groups.h"
 #include "cluster/clients/admin/share_offsets.h"
+#include "cluster/clients/admin/topics.h"
 #include "cluster/clients/mirror/restore_plan.h"
 #include "cluster/clients/mirror/schemas.h"
 #include "core/foundation/model/handles/topics.h"
@@ -183,15 +185,27 @@ bool has_later_queries(const TopicCatalog& target, const RestorePlan& plan) {
   return target.topics.contains(kSqlCatalogTopic) && !plan.topics.contains(kSqlCatalogTopic);
 }
 
+// The total retention becomes unlimited, which must not keep a tiered topic's whole history on the disks.
+void keep_local_retention(SourceTopic& topic) {
+  Settings& settings = topic.settings;
+  if (!topic.is_tiered() || !settings.contains("retention.ms")) return;
+  const auto local = settings.try_emplace("local.retention.ms", "-2").first;
+  if (local->second == "-2") local->second = settings.at("retention.ms");
+}
+
 // Gives the plan's topics their tokens.
 std::vector<MirrorTopic> create_restored_topics(Host& host, const Cluster& target, RestorePlan& plan, int16_t factor,
                                                 bool keeps_origins) {
   std::vector<std::pair<SourceTopic, MirrorToken>> wanted;
   std::map<std::string, int32_t> replica_counts;
+  TopicCatalog archived;
+  for (const auto& [name, topic] : plan.topics)
+    archived.topics[name] = {name, {}, static_cast<int32_t>(topic->partitions.size()), topic->archived->settings};
+  const bool has_bucket = archived.has_tiered_topics() && host.await(fetch_has_bucket(target));
+  if (std::string text = fit_tiering(archived, {}, has_bucket); !text.empty()) plan.warnings.push_back(std::move(text));
   for (const auto& [name, topic] : plan.topics) {
-    wanted.emplace_back(
-        SourceTopic{name, {}, static_cast<int32_t>(topic->partitions.size()), topic->archived->settings},
-        token_of(plan, *topic));
+    wanted.emplace_back(archived.topics.at(name), token_of(plan, *topic));
+    keep_local_retention(wanted.back().first);
     wanted.back().first.settings["retention.ms"] = "-1";  // or old records would vanish within minutes
     if (!keeps_origins) wanted.back().first.settings.erase(std::string(settings::kOriginId.name));
     replica_counts[name] = topic->archived->replica_count;
@@ -241,6 +255,7 @@ void restore_schemas(Host& host, Archive& archive, const Cluster* target, Restor
                      bool is_source, std::vector<std::string>* errors) {
   std::vector<std::optional<Part>> parts{plan.base().manifest.schemas, plan.newest().manifest.schemas};
   for (const auto& [name, topic] : plan.topics) parts.push_back(topic->archived->schemas);
+  for (const auto& [name, topic] : plan.topics_without_records) parts.push_back(topic->schemas);
   std::set<std::string> seen;
   for (const std::optional<Part>& part : parts) {
     if (!part || !seen.insert(part->key).second) continue;
@@ -270,9 +285,42 @@ void restore_schemas(Host& host, Archive& archive, const Cluster* target, Restor
   }
 }
 
-// Only the base has offsets that are safe. Where a group has none there, it begins at the first record.
-size_t restore_groups(Host& host, const Cluster& target, RestorePlan& plan) {
+// Returns the groups' offsets in the topics whose records come from a bucket. The bucket may lack the last records that a
+// group had read, and new records will get their offsets. So each offset is capped at its partition's end. An offset
+// that the target has already is left alone, because its group may have gone on there.
+Groups find_offsets_in_attached_topics(Host& host, const Cluster& target, const TopicCatalog& present,
+                                       RestorePlan& plan) {
+  std::vector<std::string> attached;
+  std::vector<std::string> absent;
+  for (const auto& [name, topic] : plan.topics_without_records)
+    (present.topics.contains(name) && present.topics.at(name).is_tiered() ? attached : absent).push_back(name);
+  if (!absent.empty()) {
+    plan.warnings.push_back("left out " + names_text(absent) +
+                            ", whose records are not in the backup. Attach such a topic with `ottla tier attach`, and "
+                            "then restore it with --topics to get the offsets of its groups");
+  }
   Groups groups;
+  if (attached.empty() || plan.base().is_cut) return groups;
+  std::map<TopicPartition, Offset> ends;
+  const admin::OffsetQuery query{.topics = attached, .timestamps = {kOffsetLatest}};
+  for (const auto& partition : host.await(admin::fetch_offsets(target.admin(), query)).partitions)
+    ends[partition.id()] = *partition.offsets.at(0);
+  for (const auto& [name, group] : plan.base().state.groups) {
+    if (std::ranges::none_of(group.offsets, [&](const auto& entry) { return ends.contains(entry.first); })) continue;
+    const auto committed = host.await(admin::fetch_committed_offsets(target.admin(), name, false)).offsets;
+    for (const auto& [partition, offset] : group.offsets) {
+      if (!ends.contains(partition) || committed.contains(partition)) continue;
+      GroupOffsets& wanted = groups.try_emplace(name, GroupOffsets{group.is_share}).first->second;
+      wanted.settings = group.settings;
+      wanted.offsets[partition] = std::min(offset, ends.at(partition));
+      if (group.metadata.contains(partition)) wanted.metadata[partition] = group.metadata.at(partition);
+    }
+  }
+  return groups;
+}
+
+// Only the base has offsets that are safe. Where a group has none there, it begins at the first record.
+size_t restore_groups(Host& host, const Cluster& target, RestorePlan& plan, Groups groups = {}) {
   Tokens tokens;
   for (const RestorePlan::Backup* backup : {&plan.newest(), &plan.base()}) {
     for (const auto& [name, group] : backup->state.groups) {
@@ -325,7 +373,7 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
                    options.until ? options.until : find_unfinished_restore(host, archive, target, options.topics));
   if (!plan.defects.empty() && !options.salvages)
     throw Error(ErrorCode::malformed, with_choices(archive, plan, plan.defects.front()));
-  if (plan.topics.empty() && !options.with_acls && !options.with_quotas) throw no_topic();
+  if (!plan.has_topics() && !options.with_acls && !options.with_quotas) throw no_topic();
   Restoration result{.time = plan.time, .errors = plan.defects};
   result.as_of = plan.newest().is_cut ? plan.time : plan.base().manifest.begun;
   const TopicCatalog present = fetch_all_topics(host, target);
@@ -364,7 +412,7 @@ Restoration restore(Host& host, Archive& archive, const Cluster& target, const R
                                 ". Run the same command with --salvage to restore what is intact. For an earlier "
                                 "backup, first delete the unfinished topics, which `ottla mirror status` shows");
   }
-  result.group_count = restore_groups(host, target, plan);
+  result.group_count = restore_groups(host, target, plan, find_offsets_in_attached_topics(host, target, present, plan));
   enter_phase(host, target, topics, MirrorToken::Phase::promoting);
   for (const auto& [topic, count] : release_topics(host, target, topics)) result.aborted_counts[topic] += count;
   for (const std::string& warning : plan.warnings) host.warn(warning);
@@ -379,9 +427,11 @@ Restoration check_archive(Host& host, Archive& archive, const RestoreOptions& op
     if (!is_damage(error)) throw;
     return {.time = options.until.value_or(host.wall()), .errors = {error.what()}};
   }
-  if (plan.topics.empty()) throw no_topic();
+  if (!plan.has_topics()) throw no_topic();
   Restoration result{.time = plan.time, .errors = plan.defects};
   for (const auto& [name, topic] : plan.topics) result.topics.push_back(name);
+  for (const auto& [name, topic] : plan.topics_without_records)
+    plan.warnings.push_back("the backup has no records of topic " + name + ", because of --no-records");
   BatchChecker checker(result.errors);
   read_plan(host, archive, plan, true, checker, result);
   const auto attempt = [&](const std::function<void()>& work) {

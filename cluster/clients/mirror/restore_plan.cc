@@ -59,6 +59,9 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
         if (&backup == &plan.backups.front()) gone.push_back(name);
         continue;
       }
+      if (archived.omits_records && !plan.topics.contains(name))
+        plan.topics_without_records.try_emplace(name, &archived);
+      if (plan.topics_without_records.contains(name)) continue;
       std::shared_ptr<RestorePlan::Topic>& topic = plan.topics[name];
       if (topic == nullptr) topic = std::make_shared<RestorePlan::Topic>(RestorePlan::Topic{{name}, &archived});
       if (topic->archived->origin != archived.origin) {
@@ -83,8 +86,10 @@ void choose_topics(const TopicFilter& filter, RestorePlan& plan) {
         "left out " + names_text(gone) +
         ", which the source had deleted, or the backup had left out. --topics restores such a topic");
   if (!others.empty()) plan.warnings.push_back("left out " + names_text(others) + " because of --topics and --exclude");
-  for (const std::string& text : filter.unmatched(plan.topics, "the backup")) {
-    if (plan.topics.empty())
+  std::map<std::string, const ArchivedTopic*> chosen = plan.topics_without_records;
+  for (const auto& [name, topic] : plan.topics) chosen[name] = topic->archived;
+  for (const std::string& text : filter.unmatched(chosen, "the backup")) {
+    if (chosen.empty())
       throw Error(ErrorCode::unknown_topic_or_partition, text + ". An earlier backup may have it; try --until");
     plan.warnings.push_back(text);
   }

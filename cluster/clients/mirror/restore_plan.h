@@ -29,9 +29,12 @@ struct RestorePlan {
   Timestamp time;
   std::vector<Backup> backups{};  // the oldest first
   std::map<std::string, std::shared_ptr<Topic>> topics{};
+  // The backup has only the group offsets of these topics, so a restore does not create them.
+  std::map<std::string, const ArchivedTopic*> topics_without_records{};
   std::vector<std::string> defects{};  // why only a salvage may restore it
   std::vector<std::string> warnings{};
 
+  [[nodiscard]] bool has_topics() const { return !topics.empty() || !topics_without_records.empty(); }
   // Its groups, settings and ACLs are restored. Unless it is cut, they are a safe cut with its records.
   [[nodiscard]] const Backup& base() const { return backups.front(); }
   [[nodiscard]] const Backup& newest() const { return backups.back(); }

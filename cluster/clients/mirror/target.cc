@@ -6,7 +6,9 @@
 #include "cluster/clients/admin/topics.h"
 #include "cluster/clients/mirror/calls.h"
 #include "core/foundation/model/handles/topics.h"
+#include "core/foundation/model/settings.h"
 #include "core/metadata/mirror_topics.h"
+#include "core/protocol/wire/messages/1005_describe_remote_logs.h"
 #include "core/protocol/wire/messages/37_create_partitions.h"
 #include "core/protocol/wire/messages/44_incremental_alter_configs.h"
 
@@ -120,7 +122,42 @@ Future<Done> await_release(const Cluster& target, const std::vector<std::string>
   });
 }
 
+// The controller refuses a local retention above the total one. A topic can still have that, by a default of its cluster.
+void limit_local_retention(Settings& settings, const std::string& total_name) {
+  const auto local = settings.find("local." + total_name);
+  const int64_t total = read_integer(admin::OffsetDetails::find(settings, total_name)).value_or(-1);
+  if (local == settings.end() || total < 0) return;
+  if (const int64_t own = read_integer(local->second).value_or(-1); own == -1 || own > total) local->second = "-2";
+}
+
 }  // namespace
+
+Future<bool> fetch_has_bucket(const Cluster& target) {
+  using Request = wire::DescribeRemoteLogsRequest;
+  using Response = wire::DescribeRemoteLogsResponse;
+  const auto build = [](Request& request, wire::Arena& arena) { request.topics = arena.array<wire::String>(0); };
+  return target.admin()
+      .send<Request, Response>({}, build, [](const Response& response) { return response.has_bucket; })
+      .ignore_error(ErrorCode::unsupported_version);
+}
+
+std::string fit_tiering(TopicCatalog& wanted, const TopicCatalog& present, bool has_bucket) {
+  const auto is_of_tiering = [](const auto& setting) { return is_tiering_setting(setting.first); };
+  std::vector<std::string> untiered;
+  for (auto& [name, topic] : wanted.topics) {
+    if (!topic.settings.empty() && !(topic.is_tiered() && has_bucket)) {
+      if (topic.is_tiered()) untiered.push_back(name);
+      std::erase_if(topic.settings, is_of_tiering);
+      if (const auto copy = present.topics.find(name); copy != present.topics.end())
+        std::ranges::copy_if(copy->second.settings, std::inserter(topic.settings, topic.settings.end()), is_of_tiering);
+    }
+    limit_local_retention(topic.settings, "retention.ms");
+    limit_local_retention(topic.settings, "retention.bytes");
+  }
+  if (untiered.empty()) return "";
+  return "the target has no ottla.remote.url, so its disks must hold all records of these tiered topics: " +
+         names_text(untiered);
+}
 
 Future<Done> create_mirror_topic(const Cluster& target, const SourceTopic& topic, const MirrorToken& token,
                                  const std::string& bootstrap, int16_t replication_factor) {
@@ -152,8 +189,9 @@ Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, c
   const auto store = [target, stored, tokens = std::make_shared<const Tokens>(tokens)](const Group& group) {
     const auto& [name, wanted] = group;
     admin::OffsetDetails details{wanted.metadata};
-    for (const auto& [partition, offset] : wanted.offsets)
-      details.mirror_sources[partition.topic] = tokens->at(partition.topic);
+    for (const auto& [partition, offset] : wanted.offsets) {
+      if (tokens->contains(partition.topic)) details.mirror_sources[partition.topic] = tokens->at(partition.topic);
+    }
     const auto attempt = [group, details](admin::Admin once) {
       const auto commit = group.second.is_share ? admin::alter_share_offsets : admin::commit_offsets;
       return commit(once, group.first, group.second.offsets, details)

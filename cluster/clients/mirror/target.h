@@ -16,6 +16,12 @@ using admin::MirrorToken;
 using admin::MirrorTopic;
 using Tokens = std::map<std::string, std::string>;  // by topic
 
+// Fits the tiering settings of the `wanted` topics to the target, which has the topics `present`. A copy is tiered like
+// its original if the target has a bucket. A copier never turns tiering off, because that deletes records. Returns a
+// warning if some history has to stay on the target's disks.
+std::string fit_tiering(TopicCatalog& wanted, const TopicCatalog& present, bool has_bucket);
+Future<bool> fetch_has_bucket(const Cluster& target);
+
 // A topic that exists stays as it is. -1 is the target's default replication factor.
 Future<Done> create_mirror_topic(const Cluster& target, const SourceTopic& topic, const MirrorToken& token,
                                  const std::string& bootstrap, int16_t replication_factor);
@@ -26,7 +32,7 @@ struct StoredGroups {
   std::vector<std::string> in_use{};            // they have members in the target, and were left alone
   std::map<std::string, std::string> failed{};  // with the reason
 };
-// The offset -1 deletes the one that is stored.
+// The offset -1 deletes the one that is stored. A topic without a token is an ordinary one.
 Future<StoredGroups> store_groups(const Cluster& target, const Groups& groups, const Tokens& tokens);
 
 // Adds the ACLs and sets the quotas. Returns a sentence about the users that the target lacks, or an empty one.

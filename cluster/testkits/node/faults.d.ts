@@ -48,6 +48,8 @@ export interface FaultArguments {
   /** Delays a node's writes and syncs of records. */ slow_disk: { node: number; delayMs: number };
   /** Leaves a node with no disk space for produced records. */ full_disk: { node: number };
   /** Kills nodes at the same instant, losing the records that they have not synced. */ power_cut: { nodes?: number[]; restart?: boolean };
+  /** Delays the requests to the bucket of tiered storage. */ slow_bucket: { delayMs: number; node?: number };
+  /** Fails the requests to the bucket of tiered storage. */ fail_bucket: { node?: number };
   /** Ages the cluster's data, and waits for retention, compaction and expiration. */ advance_time: { byMs: number };
   /** Injects random faults that a correct client must survive. */ chaos: { seed?: number };
   /** Lists the faults that are active. */ list: Record<string, never>;

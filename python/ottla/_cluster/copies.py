@@ -350,20 +350,27 @@ class Archive:
         self._location = location if "://" in location or location[:5] in ("file:", "") else os.path.abspath(location)
         self._options = _selection(topics, exclude, schemas, acls, quotas, throttle)
 
-    def backup(self, cluster: _Cluster, *, keep: _Span | None = None, anew: _Topics = ()) -> dict[str, Any]:
+    def backup(
+        self, cluster: _Cluster, *, keep: _Span | None = None, anew: _Topics = (), no_records: _Topics = ()
+    ) -> dict[str, Any]:
         """Backs up everything that is new since the last backup. Raises an Error if anything could not be copied.
 
         It also raises one, and changes nothing, if the archive belongs to another cluster, even one with the same id.
 
-        keep   a period such as "30d". Backups that are not needed to restore any moment in that period are removed
-        anew   topics to copy again from the beginning, because they were truncated or are damaged in the archive
+        keep         a period such as "30d". Backups that are not needed to restore any moment in it are removed
+        anew         topics to copy again from the beginning, because they were truncated or are damaged in the archive
+        no_records   tiered topics to back up without their records. Attach them before a restore
         """
         words = ["backup", self._location, *_span("keep", keep), *_patterns("anew", anew), *self._options]
+        words += _patterns("no-records", no_records)
         return _run(words, {"command-config": _properties(cluster, "cluster")})[0]
 
-    def follow(self, cluster: _Cluster, *, interval: _Span | None = None, keep: _Span | None = None) -> Copier:
+    def follow(
+        self, cluster: _Cluster, *, interval: _Span | None = None, keep: _Span | None = None, no_records: _Topics = ()
+    ) -> Copier:
         """Takes backups in the background, so that the newest is at most `interval` old (one minute by default)."""
         words = ["backup", self._location, "--follow", *_span("interval", interval), *_span("keep", keep)]
+        words += _patterns("no-records", no_records)
         return _start(words + self._options, {"command-config": _properties(cluster, "cluster")})
 
     def backups(self) -> list[dict[str, Any]]:

@@ -54,6 +54,7 @@ admin::Fields topic_fields(const std::pair<const std::string, ArchivedTopic>& en
           {"size", topic.size},
           {"firstSize", topic.first_size},
           {"mayLackTombstones", admin::omit_if(!topic.may_lack_tombstones, true)},
+          {"noRecords", admin::omit_if(!topic.omits_records, true)},
           {"missingSince", topic.missing_since ? topic.missing_since->ms() : admin::Json::omitted()},
           {"schemas", topic.schemas ? part_fields(*topic.schemas) : admin::Json::omitted()},
           {"replicas", admin::omit_if(topic.replica_count <= 0, topic.replica_count)},
@@ -157,6 +158,7 @@ ArchivedTopic read_topic(const Field& field) {
                       field["size"].number(),
                       field["firstSize"].number(),
                       field["mayLackTombstones"].is_true()};
+  topic.omits_records = field["noRecords"].is_true();
   if (field["missingSince"].exists()) topic.missing_since = field["missingSince"].time();
   if (field["schemas"].exists()) topic.schemas = read_part(field["schemas"], kMetadataFolder);
   if (field["replicas"].exists()) topic.replica_count = field["replicas"].number<int32_t>();

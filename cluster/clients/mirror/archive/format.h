@@ -73,6 +73,8 @@ struct ArchivedTopic {
   std::vector<ArchivedPartition> partitions{};
   int32_t replica_count = 0;
   std::optional<Part> schemas{};  // if it is missing: those of its last backup, because its subjects may be gone, too
+  // The backup has only the offsets of its groups. All its partitions are empty.
+  bool omits_records = false;
 };
 
 struct ArchivedState {
