@@ -39,7 +39,8 @@ OTTLA_CONDITION(remote_log_halted, check_tiering, critical, partition,
 OTTLA_CONDITION(remote_objects_missing, check_tiering, critical, partition,
                 "The bucket lacks records of partition {subject}, as {node} has found: {detail}.",
                 "Consumers of these offsets get errors. Remove any lifecycle rule from the bucket, and restore the objects "
-                "from its old versions. If they are lost, `ottla topic truncate` moves the log start past them.")
+                "from its old versions. If they are lost, `ottla topic delete-records` moves the log start past "
+                "them.")
 OTTLA_CONDITION(remote_uploads_failing, check_tiering, warning, partition,
                 "{Node} cannot update the bucket for partition {subject}: {detail}.",
                 "Records stay on the local disks until they are uploaded, so watch the free space. Check the store, "
