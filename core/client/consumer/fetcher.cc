@@ -347,10 +347,12 @@ void Fetcher::confirm_drained(CompletedFetch fetched, RequestedPosition requeste
   constexpr Timestamp kOffsetEarliestLocal = Timestamp::from_ms(-4);
   const TopicPartition partition = fetched.partition;
   FetchState& fetch_state = fetch_states_.at(partition);
-  if (fetch_state.generation != requested.generation) return;
+  const ClientPartition* led = metadata_.find(partition);
+  if (fetch_state.generation != requested.generation || led == nullptr || led->leader != fetched.source) return;
   fetch_state.not_before = Instant::never();
   ++pending_resets_;
-  const auto done = [this, fetched = std::move(fetched), requested](const OffsetOutcome& local_start) {
+  const auto done = [this, fetched = std::move(fetched), requested,
+                     epoch = led->leader_epoch](const OffsetOutcome& local_start) {
     --pending_resets_;
     const auto found = fetch_states_.find(fetched.partition);
     if (found == fetch_states_.end() || found->second.generation != requested.generation) return;
@@ -358,7 +360,7 @@ void Fetcher::confirm_drained(CompletedFetch fetched, RequestedPosition requeste
     found->second.not_before = network_.now() + (is_known ? Duration() : options_.retry_backoff);
     const ClientPartition* known = metadata_.find(fetched.partition);
     if (is_known && local_start.offset <= requested.position.offset && known != nullptr &&
-        known->leader == fetched.source)
+        known->leader == fetched.source && known->leader_epoch == epoch)
       on_partition_data(fetched.partition, CompletedFetch(fetched), {{fetched.partition, requested}});
   };
   admin_.list_offset(partition, kOffsetEarliestLocal, kResetTimeout, done);

@@ -243,6 +243,7 @@ Bytes FakeBroker::fetch(const wire::RequestHeader& header, BytesView body) {
         result[0].error_code = number(ErrorCode::offset_out_of_range);
       size_t given = 0;
       for (const Bytes& batch : partition.batches) {
+        if (offset < partition.local_start && partition.is_bucket_slow) break;
         if (BatchView::only(batch).value().last_offset() < offset || given == 3 || diverges) continue;
         // Kafka cuts its response at the size limit, in the middle of a batch.
         bytes[count].append(given == 2 ? batch.view().first(batch.size() / 2) : batch.view());
@@ -267,8 +268,8 @@ Bytes FakeBroker::list_offsets(const wire::RequestHeader& header, BytesView body
       topic_of({}, request.topics[0].name)->partitions.at(static_cast<size_t>(requested.partition_index));
   wire::ListOffsetsResponse::Partition result;
   result.partition_index = requested.partition_index;
-  const bool wants_start = requested.timestamp == -2 || requested.timestamp == -4;
-  result.offset = wants_start ? partition.start.value() : partition.end.value();
+  result.offset = requested.timestamp == -2 ? partition.start.value() : partition.end.value();
+  if (requested.timestamp == -4) result.offset = std::max(partition.start, partition.local_start).value();
   if (requested.timestamp == -1) result.leader_epoch = partition.epoch.value();
   if (requested.timestamp >= 0) {
     const auto at = std::ranges::find_if(partition.batches, [&](const Bytes& batch) {

@@ -19,6 +19,9 @@ struct FakePartition {
   std::vector<Bytes> batches;
   Offset start{0};
   Offset end{0};
+  Offset local_start{0};
+  // A fetch below the local start returns no records while this is set.
+  bool is_bucket_slow = false;
   struct Producer {
     ProducerEpoch epoch;
     std::deque<std::pair<Sequence, Offset>> last;  // the last five batches

@@ -134,6 +134,24 @@ TEST(Fetcher, starts_at_any_offset_and_moves_when_assigned_again) {
   EXPECT_EQ(reader.fetcher().position({"t", PartitionIndex(0)}), Offset(20));
 }
 
+TEST(Fetcher, takes_an_empty_response_for_the_end_only_if_the_leader_has_the_position_on_its_disk) {
+  FakeCluster cluster(1);
+  cluster.broker().create_topic("t", 1);
+  write(cluster, cluster.client().add_producer({}), 0, 10);
+  client_testing::FakePartition& stored = cluster.broker().partition("t", 0);
+  stored.local_start = Offset(10);
+  stored.is_bucket_slow = true;
+  stored.end = Offset(15);  // Compaction has removed the last batches.
+  const TopicPartition partition{"t", PartitionIndex(0)};
+  Reader reader(cluster, {.sessions = false});
+  reader.fetcher().assign(partition, Offset(0), stored.end);
+  ASSERT_TRUE(cluster.run_until([&] { return cluster.broker().fetches_full >= 3 || reader.fetcher().has_buffered(); }));
+  ASSERT_EQ(reader.fetcher().position(partition), Offset(0)) << "the records in the bucket were skipped";
+  stored.is_bucket_slow = false;
+  ASSERT_TRUE(reader.read_until(10));
+  EXPECT_TRUE(cluster.run_until([&] { return reader.fetcher().position(partition) == stored.end; }));
+}
+
 TEST(Fetcher, resets_a_position_that_is_out_of_range) {
   FakeCluster cluster(3);
   cluster.broker().create_topic("t", 1);
