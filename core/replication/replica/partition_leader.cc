@@ -276,7 +276,12 @@ PartitionLeader::Chunk PartitionLeader::next_chunk(BrokerId follower, const Loca
   if (state->sent_end < local.log_start || misses_tombstones(*state, state->sent_end, log))
     return end_stream(Verdict::offset_out_of_range);
   // No deletion waits for a follower outside the ISR. So it has to store the log start before it joins.
-  if (state->sent_log_start < local.log_start) state->log_start_check = state->sent_check == check_ ? ++check_ : check_;
+  if (state->sent_log_start < local.log_start && state->sent_check == check_) {
+    // Nobody waits for the other followers to confirm this check, so it is not due for them.
+    for (Follower& other : followers_) other.sent_check += &other != state && other.sent_check == check_ ? 1 : 0;
+    ++check_;
+  }
+  if (state->sent_log_start < local.log_start) state->log_start_check = check_;
   chunk.next = {.stream = stream,
                 .start = state->sent_end,
                 .batches = {},
