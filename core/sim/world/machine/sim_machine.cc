@@ -334,7 +334,8 @@ void SimMachine::turn() {
   }
   constexpr Duration kRestMin = Duration::from_ms(3);
   clock_.cancel(rest_check_);
-  if (on_missed_wakeup && next > now() + kRestMin && jobs_.running_count() == 0 && !turn_event_.has_value())
+  if (on_missed_wakeup && next > now() + kRestMin && jobs_.running_count() + bucket_jobs_.running_count() == 0 &&
+      !turn_event_.has_value())
     rest_check_ =
         clock_.after(kRestMin, [this, at = now(), wall = wall_.at(clock_.now())] { check_at_rest(at, wall); });
   if (on_turn) on_turn();
