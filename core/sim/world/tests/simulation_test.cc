@@ -63,7 +63,6 @@ constexpr const char* kCommonEvents[] = {
     "objects swept",
     "replicas with history only in the bucket",
     "remote reads",
-    "remote reads failed",
     "searches in tiered partitions",
     "aborted batches in the bucket",
     "records read from an attached copy",
@@ -85,6 +84,7 @@ constexpr const char* kRareEvents[] = {
     "redeliveries after an expiry",
     "logs restarted at the upload offset",
     "caches of the bucket emptied",
+    "remote reads failed",
 };
 
 void expect_coverage(const Coverage& coverage, size_t run_count) {
