@@ -60,7 +60,7 @@ def test_neither_a_marker_nor_a_dead_letter_takes_an_offset_of_an_attached_topic
             producer.commit_transaction(30)
         with contextlib.suppress(confluent_kafka.KafkaException):
             producer.abort_transaction(30)
-        eventually(lambda: [each["state"] for each in reader.admin.list_transactions()] in (["CompleteAbort"], ["Empty"]))
+        eventually(lambda: "CompleteAbort" in str(reader.admin.list_transactions()))
 
         reader.topic("jobs").send(b"poison").result()
         with reader.topic("jobs").queue("workers", dead_letters="dlq.t") as queue:
