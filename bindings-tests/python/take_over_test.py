@@ -1,7 +1,5 @@
 """Two clusters on one folder of the bucket: what an attached topic refuses, and whose records a take-over keeps."""
 
-import contextlib
-
 import confluent_kafka
 import pytest
 from helpers import eventually
@@ -58,9 +56,8 @@ def test_neither_a_marker_nor_a_dead_letter_takes_an_offset_of_an_attached_topic
         producer.produce("dlq.t", b"refused")
         with pytest.raises(confluent_kafka.KafkaException):
             producer.commit_transaction(30)
-        with contextlib.suppress(confluent_kafka.KafkaException):
-            producer.abort_transaction(30)
-        eventually(lambda: "CompleteAbort" in str(reader.admin.list_transactions()))
+        producer.abort_transaction(30)
+        eventually(lambda: reader.admin.list_transactions()["transactions"][0]["state"] == "completeabort")
 
         reader.topic("jobs").send(b"poison").result()
         with reader.topic("jobs").queue("workers", dead_letters="dlq.t") as queue:

@@ -88,6 +88,13 @@ def test_records_that_only_the_bucket_has_are_read_also_after_a_restart(bucket, 
         assert read_with_librdkafka(cluster, 110) == numbers(0, 110)
 
 
+def test_a_fetch_of_the_history_does_not_wait_for_its_minimum_size(one):
+    add_history(one, 0, 50)
+    add_history(one, 50, 100)
+    patient = {"fetch.min.bytes": 10_000_000, "fetch.wait.max.ms": 280_000, "socket.timeout.ms": 300_000}
+    assert read_with_librdkafka(one, 100, **patient) == numbers(0, 100)
+
+
 def test_a_search_by_time_finds_records_in_both_tiers(one):
     noon = datetime.datetime.now(datetime.UTC).replace(microsecond=0) - datetime.timedelta(days=1)
     times = [noon + datetime.timedelta(minutes=minute) for minute in range(6)]

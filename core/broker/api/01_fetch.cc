@@ -9,6 +9,7 @@
 // the request, except that in a session those that returned records last time come last. Records that must first be
 // read from disk and checked are read by a job. A fetch that has no other records waits for that job even beyond
 // max_wait_ms. For records in the bucket it waits until remote.fetch.max.wait.ms, and their read outlives it.
+// A fetch that has such records does not wait for min_bytes, because a partition returns only one block at a time.
 //
 // Sessions work as in Kafka (fetch_sessions.h). A partition's error is returned at once. An unknown topic is an
 // exception, because it may be created while the fetch waits for the other partitions. A fetch for an offset beyond the
@@ -167,6 +168,7 @@ class FetchOperation {
   int64_t unconfirmed_count_ = 0;
   bool refused_ = false;
   bool has_awaited_bucket_ = false;
+  bool has_remote_records_ = false;
 
   // While a fetch without a session is parked, this maps each log to its requested partition, sorted by log.
   std::span<WatchedLog> watched_;
@@ -290,8 +292,8 @@ FetchLimits FetchOperation::request_limits() const {
 
 // Decides from the fetch's running totals whether it can be answered, so no partition has to be read again.
 bool FetchOperation::can_complete(WaitPolicy wait_policy) const {
-  const bool enough =
-      accumulated_bytes_ >= std::max(request_->min_bytes, 0) || accumulated_bytes_ >= request_limits().size_left;
+  const bool enough = accumulated_bytes_ >= std::max(request_->min_bytes, 0) ||
+                      accumulated_bytes_ >= request_limits().size_left || has_remote_records_;
   const bool only_cold = cold_count_ > 0 && accumulated_bytes_ == 0;
   // In a session any partition may get records, also those that this fetch has not looked at.
   const bool readable = session_id_ != 0 || readable_count_ > 0;
@@ -397,7 +399,8 @@ FetchRead FetchOperation::read_partition(FetchPartition& item, FetchLimits& limi
   readable_count_ += int64_t{item.totals.readable} - int64_t{before.readable};
   unconfirmed_count_ += int64_t{item.totals.unconfirmed} - int64_t{before.unconfirmed};
   refused_ |= read.refused;
-  has_awaited_bucket_ |= read.remote;
+  has_awaited_bucket_ |= read.remote && read.cold;
+  has_remote_records_ |= read.remote && read.records.size > 0;
   return read;
 }
 

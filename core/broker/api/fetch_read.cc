@@ -138,7 +138,8 @@ void read_remote_records(Services& services, const Replica& replica, const Fetch
                                .size_max = std::min<int64_t>(std::max(item.size_max, 0), limits.size_left),
                                .at_least_one = limits.at_least_one});
   if (found.outcome == Outcome::failed) return refuse(read, ErrorCode::kafka_storage_error, limits);
-  read.cold = read.remote = found.outcome == Outcome::pending;
+  read.remote = true;
+  read.cold = found.outcome == Outcome::pending;
   if (found.read.records.size == 0) return;
   if (limits.isolation == Isolation::committed)
     set_aborted(services, found.block->aborted, item.offset, found.read.end_max, read);

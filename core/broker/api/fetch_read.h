@@ -41,7 +41,7 @@ struct FetchRead {
   LogNumber log{0};
   // `cold` is set while a job reads the records from disk. The log wakes the fetch when that read ends.
   bool cold = false;
-  // `remote` is set with `cold` if the job reads from the bucket.
+  // `remote` is set if the records are in the bucket.
   bool remote = false;
   // `more` is set if records may have been left out, because they did not fit, were not in memory, or should be read
   // from another replica.
