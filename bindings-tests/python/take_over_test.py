@@ -1,6 +1,9 @@
 """Two clusters on one folder of the bucket: what an attached topic refuses, and whose records a take-over keeps."""
 
+import shutil
+
 import confluent_kafka
+import ottla
 import pytest
 from helpers import eventually
 from tiered_topics import TIERED, await_eviction, await_upload, numbers, open_cluster, tiers, values
@@ -41,6 +44,64 @@ def test_a_former_owner_that_takes_a_topic_back_gets_the_buckets_records_on_all_
     if heirs:
         on_disk = b"".join(path.read_bytes() for path in (tmp_path / "data").rglob("*.log"))
         assert all(value in on_disk for value in late), "a copy has the records that the bucket contradicts"
+
+
+@pytest.fixture
+def owner(tmp_path):
+    with open_cluster(tmp_path, {"ottla.remote.delete.delay.ms": 3_600_000}) as cluster:
+        cluster.create_topic("t", settings=TIERED | {"retention.ms": 3_600_000, "retention.bytes": 1_000_000})
+        send_each(cluster, numbers(0, 3))
+        await_upload(cluster)
+        yield cluster
+
+
+@pytest.fixture
+def heir(owner, tmp_path):
+    with open_cluster(tmp_path) as cluster:
+        cluster.admin.attach_topic("t")
+        yield cluster
+
+
+@pytest.mark.parametrize("name, longer", [("retention.ms", -1), ("retention.ms", 7_200_000), ("retention.bytes", -1)])
+def test_a_take_over_is_refused_until_the_retention_is_as_long_as_the_sources(owner, heir, name, longer):
+    owner.admin.change_settings("topic", "t", {name: longer})
+    eventually(lambda: heir.admin.list_remote_topics()[0].settings[name] == str(longer))
+    owner.close()
+    with pytest.raises(ottla.Error, match=f"ottla config set topic t {name}={longer}"):
+        heir.admin.take_over_topic("t")
+    assert tiers(heir).state == "attached"
+    heir.admin.change_settings("topic", "t", {name: longer})
+    assert heir.admin.take_over_topic("t") == 1 and values(heir) == numbers(0, 3)
+
+
+@pytest.mark.parametrize("change", ["has grown to 2 partitions", "has begun a new folder for partition 0"])
+def test_a_take_over_is_refused_if_the_source_has_other_folders_than_at_the_attach(owner, heir, change):
+    if "grown" in change:
+        owner.alter_topic("t", partitions=2)
+    else:
+        off = {"remote.storage.enable": False, "remote.log.delete.on.disable": True}
+        owner.admin.change_settings("topic", "t", off)
+        owner.admin.change_settings("topic", "t", {"remote.storage.enable": True})
+    owner.topic("t").send(b"new", partition=1 if "grown" in change else 0).result()
+    await_upload(owner)
+    owner.close()
+    with pytest.raises(ottla.Error, match=change):
+        heir.admin.take_over_topic("t")
+    with pytest.raises(ottla.Error, match=change if "grown" in change else "already exists"):
+        heir.admin.attach_topic("t")
+    heir.delete_topic("t")
+    heir.admin.attach_topic("t")
+    assert heir.admin.take_over_topic("t") > 0 and b"new" in values(heir)
+
+
+def test_a_take_over_is_refused_if_the_source_is_gone(owner, heir, tmp_path):
+    with pytest.raises(ottla.Error, match="must have remote.storage.enable=true"):
+        heir.admin.attach_topic("again", source="t", settings={"remote.storage.enable": False})
+    owner.close()
+    shutil.rmtree(tmp_path / heir.admin.list_remote_topics()[0].id)
+    with pytest.raises(ottla.Error, match="is no longer in the bucket"):
+        heir.admin.take_over_topic("t")
+    assert tiers(heir).state == "attached"
 
 
 def test_neither_a_marker_nor_a_dead_letter_takes_an_offset_of_an_attached_topic(tmp_path):

@@ -1,10 +1,12 @@
 #include "cluster/clients/admin/tiering.h"
 
 #include <algorithm>
-#include <set>
+#include <ranges>
 #include <tuple>
 
 #include "cluster/clients/admin/cluster.h"
+#include "cluster/clients/admin/settings.h"
+#include "core/foundation/model/settings.h"
 #include "core/protocol/wire/messages/1005_describe_remote_logs.h"
 #include "core/protocol/wire/messages/1007_attach_remote_topic.h"
 #include "core/protocol/wire/messages/1008_take_over_remote_topic.h"
@@ -187,6 +189,8 @@ RemoteTopicInfo choose_source(const BucketListing& listing, const Attachment& wa
 Future<Done> request_attach(Admin admin, RemoteTopicInfo source, const Attachment& attachment) {
   using Request = wire::AttachRemoteTopicRequest;
   for (const auto& [name, value] : attachment.settings) {
+    if (name == "remote.storage.enable" && value != "true")
+      throw Error(ErrorCode::invalid_config, "an attached topic must have remote.storage.enable=true");
     source.settings.erase(name);
     if (value) source.settings[name] = *value;
   }
@@ -205,6 +209,53 @@ Future<Done> request_attach(Admin admin, RemoteTopicInfo source, const Attachmen
     return Done();
   };
   return admin.send<Request, wire::AttachRemoteTopicResponse>({.is_change = true}, build, read);
+}
+
+// An attached topic keeps the folders that its source had at the attach. This returns the source if it has no others.
+const RemoteTopicInfo& find_unchanged_source(const BucketListing& listing, const RemoteLogs& attached) {
+  const auto refusal = [&](const std::string& why) {
+    return Error(ErrorCode::invalid_state, "the source of topic " + attached[0].partition.topic + " " + why);
+  };
+  const auto source = std::ranges::find_if(
+      listing.topics, [&](const RemoteTopicInfo& topic) { return attached[0].folder.starts_with(topic.id.text()); });
+  if (source == listing.topics.end()) throw refusal("is no longer in the bucket " + listing.url);
+  if (source->folder_ids.empty()) throw refusal("cannot be read: " + source->problem);
+  const std::string remedy = " since the attach. Delete the attached topic, and attach it again";
+  if (source->folder_ids.size() > attached.size())
+    throw refusal("has grown to " + count_text(source->folder_ids.size(), "partition") + remedy);
+  for (const auto& [id, log] : std::views::zip(source->folder_ids, attached)) {
+    if (!id.is_zero() && RemoteFolder{source->id, log.partition.partition, id}.path() != log.folder)
+      throw refusal("has begun a new folder for partition " + std::to_string(log.partition.partition.value()) + remedy);
+  }
+  return *source;
+}
+
+// The source may have extended its retention since the attach, and the new owner would at once delete the difference.
+void check_retention(const RemoteTopicInfo& source, const SettingInfo& own) {
+  const auto limit = [](std::string_view text) {
+    const int64_t value = read_integer(text).value_or(-1);
+    return value < 0 ? INT64_MAX : value;
+  };
+  const auto theirs = source.settings.find(own.name);
+  if (theirs == source.settings.end() || limit(own.value.value_or("")) >= limit(theirs->second)) return;
+  const std::string wanted = own.name + "=" + theirs->second;
+  throw Error(ErrorCode::invalid_state, "topic " + own.owner.name + " has " + own.name + "=" + *own.value +
+                                            ", which would delete records that its source keeps with " + wanted +
+                                            ". Run `ottla config set topic " + own.owner.name + " " + wanted +
+                                            "` first. You can shorten the retention after the take-over");
+}
+
+Future<Done> check_take_over(Admin admin, const RemoteLogs& logs) {
+  const auto is_attached = [](const RemoteLogInfo& log) { return log.state == RemoteLogState::attached; };
+  if (std::ranges::none_of(logs, is_attached)) return Done();
+  return list_remote_topics(admin).then([admin, logs](const BucketListing& listing) {
+    const RemoteTopicInfo source = find_unchanged_source(listing, logs);
+    return fetch_settings(admin, {"topic", logs[0].partition.topic}, {"retention.ms", "retention.bytes"})
+        .then([source](const std::vector<SettingInfo>& retention) {
+          for (const SettingInfo& own : retention) check_retention(source, own);
+          return Done();
+        });
+  });
 }
 
 // After an adoption the leader begins a new epoch, and only then is its high watermark at the remote end.
@@ -300,8 +351,12 @@ Future<RemoteLogs> attach_topic(Admin admin, Attachment attachment, Duration pat
   return list_remote_topics(admin)
       .then([admin, attachment](const BucketListing& listing) -> Future<Done> {
         RemoteTopicInfo source = choose_source(listing, attachment);
-        if (std::ranges::contains(source.attached_as, attachment.topic)) return Done();
-        return request_attach(admin, std::move(source), attachment);
+        if (!std::ranges::contains(source.attached_as, attachment.topic))
+          return request_attach(admin, std::move(source), attachment);
+        return fetch_remote_logs(admin, {attachment.topic}).then([listing](const RemoteLogs& logs) {
+          if (!logs.empty()) find_unchanged_source(listing, logs);
+          return Done();
+        });
       })
       .then([admin, patience, topic = attachment.topic](Done) {
         return await_remote_logs(admin.within(patience), topic, serves_bucket,
@@ -316,7 +371,11 @@ Future<TakeOver> take_over_topic(Admin admin, std::string topic, Duration patien
     check_topic_code(response.error_code, topic, response.error_message);
     return TakeOver{topic, response.partition_count};
   };
-  return admin.send<Request, wire::TakeOverRemoteTopicResponse>({.is_change = true}, build, read)
+  return fetch_remote_logs(admin, {topic})
+      .then([admin](const RemoteLogs& logs) { return check_take_over(admin, logs); })
+      .then([admin, build, read](Done) {
+        return admin.send<Request, wire::TakeOverRemoteTopicResponse>({.is_change = true}, build, read);
+      })
       .then([admin, patience](const TakeOver& begun) -> Future<TakeOver> {
         if (begun.partition_count == 0) return begun;
         return await_remote_logs(admin.within(patience), begun.topic, is_taken_over,

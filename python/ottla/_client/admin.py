@@ -237,6 +237,8 @@ class Admin(AttributeHints):
         It waits until that is done, and returns the number of these partitions. Stop the former owner first: its
         partitions halt, and the records that it has not uploaded never reach this cluster. To bring back a deleted
         topic, attach it and take it over.
+
+        It is refused if the source has other folders than at the attach, or a longer retention than this topic.
         """
         return int((await self._client.admin("take_over_topic", timeout, topic=topic_name(name)))["takenOver"])
 
