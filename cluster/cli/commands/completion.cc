@@ -140,7 +140,7 @@ void add_names(const CommandLine& line, bool of_groups, Candidates& candidates) 
 }
 
 void add_bucket_topics(const CommandLine& line, Candidates& candidates) {
-  constexpr auto list_briefly =
+  const auto list_briefly =
       +[](admin::Admin admin) { return admin::list_remote_topics(admin.within(Duration::from_s(2)).once()); };
   try {
     for (const admin::RemoteTopicInfo& topic : ClusterClient(line.connection()).call(list_briefly).topics) {

@@ -115,8 +115,9 @@ void RemoteLogTask::create_record(const Replica& replica) {
   const Offset start = replica.local_start();
   if (is_committing_ || now() < next_commit_) return;
   // A topic that was taken over keeps its source's place in the bucket, or an attach would miss the added partitions.
-  const RemoteLogPtr first = context_.broker.image->remote_log(replica.topic_id(), PartitionIndex(0));
-  const TopicId place = first != nullptr ? first->folder.topic : replica.topic_id();
+  const RemoteLogPtr of_first = context_.broker.image->remote_log(replica.topic_id(), PartitionIndex(0));
+  TopicId place = replica.topic_id();
+  if (const RemoteLog* first = of_first.get()) place = first->folder.topic;
   commit(replica, RemoteLogChange::Kind::create,
          {.topic = replica.topic_id(),
           .index = index,

@@ -123,8 +123,9 @@ void TieringModule::on_time_advanced() {
 
 bool TieringModule::catch_up(const TopicImage& topic, PartitionIndex index) {
   const Replica* replica = context_.replicas.table().peek({topic.id, index});
-  const auto task = replica == nullptr ? tasks_.end() : tasks_.find(replica->number());
-  return task == tasks_.end() || replica->state() == ReplicaState::failed || task->second.catch_up();
+  if (replica == nullptr || replica->state() == ReplicaState::failed) return true;
+  const auto task = tasks_.find(replica->number());
+  return task == tasks_.end() || task->second.catch_up();
 }
 
 const RemoteLogTask* TieringModule::find_task(LogNumber log) const {

@@ -156,9 +156,9 @@ void Reader::insert(Item item) {
   item.size = kItemOverhead;
   if (item.block != nullptr) {
     item.size += item.block->block.batches.size() + item.block->block.aborted.size() * sizeof(AbortedTransaction);
-  } else {
-    item.size += (item.root != nullptr ? item.root->entries : *item.page).capacity() * sizeof(IndexEntry);
   }
+  if (const Root* root = item.root.get()) item.size += root->entries.capacity() * sizeof(IndexEntry);
+  if (const IndexPage* page = item.page.get()) item.size += page->capacity() * sizeof(IndexEntry);
   item.used_at = now_;
   (item.is_unread ? unread_size_ : evictable_size_) += item.size;
   std::list<Item>& list = item.is_unread ? unread_ : evictable_;

@@ -13,9 +13,8 @@ Sweep::Sweep(Bucket& bucket, RemoteLogPtr log, std::vector<UploadId> roots, Scop
       log_(std::move(log)),
       scope_(scope),
       committed_(std::move(committed)) {
-  for (const UploadId& root : roots) {
-    if (root != log_->root.upload && may_sweep(*log_, root)) doomed_.push_back(root_key(log_->folder, root));
-  }
+  std::erase_if(roots, [this](const UploadId& root) { return root == log_->root.upload || !may_sweep(*log_, root); });
+  for (const UploadId& root : roots) doomed_.push_back(root_key(log_->folder, root));
   cursor_.is_done = scope == Scope::roots;
 }
 

@@ -21,7 +21,7 @@ Future<T> with_retries(Host& host, const std::function<T()>& call, Instant begun
 }
 
 template <class T>
-T value_or_throw(BucketResult<T> result) {
+T value_or_throw(BucketResult<T>&& result) {
   if (result.ok()) return std::move(result).value();
   const BucketError::Kind kind = result.error().kind;
   throw Error(kind == BucketError::missing       ? ErrorCode::resource_not_found

@@ -192,7 +192,7 @@ void TieringInvariants::check_replica(size_t node, History& history) {
     history.halted_since.erase(id);
   }
   if (replica == nullptr) return;
-  if (replica->bucket_verdict() != remote::LogVerdict::keep) {
+  if (known != nullptr && replica->bucket_verdict() != remote::LogVerdict::keep) {
     invariants_.restored_from_bucket(history.name, known->upload_offset());
     counts_["logs restarted at the upload offset"] = 1;
   }
