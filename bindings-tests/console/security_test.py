@@ -62,6 +62,8 @@ CHANGES = {
     "delete_user": {"user": "other"},
     "delete_topic": {"topic": "open"},
 }
+# These nodes have no bucket. Each read has the status of a viewer and of an admin.
+IDLE_READS = {"list_remote_topics": ({}, 403, 409)}
 # Changes that find nothing to do here, and what is not offered. Each has the status of a viewer and of an admin.
 IDLE_CHANGES = {
     "finalize_upgrade": ({}, 200, 200),
@@ -69,7 +71,6 @@ IDLE_CHANGES = {
     "elect_leaders": ({"topic": "secret"}, 403, 200),
     "recopy_replica": ({"topic": "open", "partition": 9, "broker": 1}, 403, 404),
     "revive_jobs": ({"group": "none"}, 403, 404),
-    "list_remote_topics": ({}, 403, 409),  # these nodes have no bucket
     "attach_topic": ({"topic": "history"}, 403, 409),
     "take_over_topic": ({"topic": "open"}, 403, 400),
     "abort_transaction": ({"id": "none"}, 403, 404),
@@ -106,7 +107,7 @@ def operations(api):
 @pytest.mark.thorough
 def test_every_route_as_nobody_as_a_viewer_and_as_admin(secure):
     admin, nobody = secure.admin, Api(secure[1].console)
-    assert operations(admin) == {*ROUTES, *CHANGES, *IDLE_CHANGES, "login", "logout", "simulate"}
+    assert operations(admin) == {*ROUTES, *CHANGES, *IDLE_READS, *IDLE_CHANGES, "login", "logout", "simulate"}
     for name in ("open", "secret"):
         admin.create_topic(topic=name, replicationFactor=3 if name == "open" else 2)
         admin.produce(topic=name, value=f"the {name} record")
@@ -130,7 +131,7 @@ def test_every_route_as_nobody_as_a_viewer_and_as_admin(secure):
         "topic": ["READ", "DESCRIBE"],
         "group": [],
     }
-    for name, (given, of_viewer, of_admin) in IDLE_CHANGES.items():
+    for name, (given, of_viewer, of_admin) in (IDLE_READS | IDLE_CHANGES).items():
         assert (viewer.status(name, given), admin.status(name, given)) == (of_viewer, of_admin), name
     for name, given in CHANGES.items():
         assert viewer.status(name, given) == 403, name

@@ -173,4 +173,4 @@ def test_a_wrong_command_line_ends_with_exit_code_2():
 
 def test_the_list_names_every_api():
     lines = wire("list").splitlines()
-    assert sum(line[:1].isdigit() for line in lines) == 85
+    assert sum(line[:1].isdigit() for line in lines) == 89
