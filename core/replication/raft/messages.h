@@ -3,7 +3,7 @@
 //
 //   BootstrapRequest, -Response       the bootstrapping node checks that all logs are empty
 //   VoteRequest, -Response            a pre-vote, and then the vote
-//   FindLeaderRequest, LeaderHint     a node that no leader contacts looks for one
+//   FindLeaderRequest, LeaderHint     a node that no leader contacts looks for one; a former leader names its successor
 //   BeginQuorumEpoch                  a leader announces its epoch to a node that has no stream
 //   StreamRequest, -Response          a follower reports where its log ends, until it is a prefix of the leader's
 //   SnapshotRequest, SnapshotChunk    it fetches a snapshot first, if the leader has dropped what it lacks

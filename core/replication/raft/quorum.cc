@@ -63,6 +63,9 @@ R& Quorum::transition_to(Arguments&&... arguments) {
     OTTLA_ASSERT((std::is_same_v<R, Unattached>));
     context_.sink.info("stepped down as the leader of the metadata quorum", {{"epoch", epoch().value()}});
     last_leader_.id = kNoBroker;
+    for (const QuorumNode& each : nodes()) {
+      if (!each.is_voter && each.node.id != context_.self.id) former_observers_.push_back(each.node.id);
+    }
   }
   return role_.emplace<R>(std::forward<Arguments>(arguments)...);
 }
@@ -118,6 +121,15 @@ void Quorum::become_leader() {
   OTTLA_ASSERT(as<raft::Candidate>() != nullptr && !pending_vote_.has_value());
   context_.election_timer.reset_backoff();
   transition_to<raft::Leader>(context_, leader_counters_, granting_voters_, bootstrap_).begin_epoch();
+  redirect_former_observers(context_.self.id);
+}
+
+// A new leader knows only the voters. An observer would look for it only after its election timeout, and might be fenced
+// by then.
+void Quorum::redirect_former_observers(BrokerId new_leader) {
+  for (const BrokerId observer : std::exchange(former_observers_, {})) {
+    if (observer != new_leader) context_.send(observer, LeaderHint{.leader = new_leader});
+  }
 }
 
 // The epoch is on the disk before the node takes part in it. Otherwise the node could follow the older leader again
@@ -141,6 +153,7 @@ void Quorum::become_follower(BrokerId new_leader, LeaderEpoch new_epoch) {
   auto& follower = transition_to<raft::Follower>(context_, new_leader);
   last_leader_ = {.id = new_leader, .last_contact = context_.now, .high_watermark = Offset(0)};
   follower.request_stream();
+  redirect_former_observers(new_leader);
 }
 
 void Quorum::save_vote(const PendingVote& pending) {
@@ -389,8 +402,8 @@ void Quorum::on_message(BrokerId from, const FindLeaderRequest&) {
   if (voter != nullptr && vote_round() != nullptr) vote_round()->send_request(*voter);
 }
 
-void Quorum::on_message(BrokerId, const LeaderHint& hint) {
-  if (leader() == kNoBroker) context_.send(hint.leader, FindLeaderRequest());
+void Quorum::on_message(BrokerId from, const LeaderHint& hint) {
+  if (leader() == kNoBroker || leader() == from) context_.send(hint.leader, FindLeaderRequest());
 }
 
 // --- Messages of elections

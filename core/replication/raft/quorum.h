@@ -207,6 +207,7 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   void start_round(raft::VoteRound& round);
   void become_leader();
   void become_follower(BrokerId new_leader, LeaderEpoch new_epoch);
+  void redirect_former_observers(BrokerId new_leader);
   void save_vote(const PendingVote& pending);
   void on_vote_saved(const std::optional<IoError>& error);
 
@@ -257,6 +258,8 @@ class Quorum final : public ReplicatedLog, public LeadershipCheck {
   std::vector<ChunkRead> chunk_reads_;
   // The peers that have exited, and have sent nothing since.
   std::vector<BrokerId> exited_peers_;
+  // These observers followed this node when it stepped down.
+  std::vector<BrokerId> former_observers_;
   Role role_;
 
   Observer* observer_ = nullptr;

@@ -341,6 +341,20 @@ TEST(Quorum, has_a_new_leader_at_once_when_the_old_one_resigns) {
   EXPECT_EQ(cluster.committed.size(), 20U);
 }
 
+TEST(Quorum, tells_the_observers_the_new_leader_when_the_old_one_resigns) {
+  QuorumCluster cluster(9, 5, 3);
+  ASSERT_TRUE(cluster.run_until_leader());
+  cluster.run(Duration::from_s(1));
+  const size_t old = *cluster.leader();
+  cluster[old].quorum->resign();
+  cluster[old].needs_turn = true;
+  cluster.run(Duration::from_ms(100));
+  ASSERT_NE(cluster.leader().value(), old);
+  for (const size_t observer : {3, 4})
+    EXPECT_EQ(cluster[observer].quorum->leader(), cluster[*cluster.leader()].quorum->leader())
+        << "it has not been told";
+}
+
 // One voter's vote is enough, and the other may still be saving its own when the new leader announces itself.
 TEST(Quorum, tells_all_voters_the_new_leader_before_its_first_heartbeat) {
   for (uint64_t seed = 1; seed <= 50; ++seed) {
