@@ -51,6 +51,9 @@ int64_t OutputQueue::send_bytes(int socket) {
 int64_t OutputQueue::send_slice(int socket, size_t size_max, size_t& zero_copy_size) {
   const FileSlice rest = outputs_[first_].slice.from(static_cast<int64_t>(skipped_));
   const size_t wanted = std::min(static_cast<size_t>(rest.size), size_max);
+  if (const BytesView memory = rest.file->bytes_in_memory();
+      std::ssize(memory) >= rest.position + rest.size && wanted > kCopiedMax)
+    return os::send_bytes(socket, memory.data() + rest.position, wanted);
   const int file = rest.file->descriptor();
   int64_t sent = file < 0 ? -1 : os::send_file(socket, file, rest.position, wanted);
   if (sent > 0) zero_copy_size += static_cast<size_t>(sent);

@@ -82,6 +82,8 @@ class File {
 
   // The descriptor of the operating system, for sendfile. -1 if there is none; the host then reads the bytes itself.
   [[nodiscard]] virtual int descriptor() const { return -1; }
+  // All bytes of a file that lies in memory, so that the host can send them without a copy. Any other file has none.
+  [[nodiscard]] virtual BytesView bytes_in_memory() const { return {}; }
 
   IoResult<> write(int64_t position, BytesView bytes) { return write(position, std::span<const BytesView>(&bytes, 1)); }
 };

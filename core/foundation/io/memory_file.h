@@ -24,6 +24,7 @@ class MemoryFile : public File {
     return read(position, out);
   }
   [[nodiscard]] IoResult<int64_t> size() const override { return static_cast<int64_t>(bytes_.size()); }
+  [[nodiscard]] BytesView bytes_in_memory() const override { return bytes_; }
   [[nodiscard]] std::string_view path() const override { return "(memory)"; }
 
   IoResult<> write(int64_t, std::span<const BytesView>) override { OTTLA_UNREACHABLE("the file is only read"); }
