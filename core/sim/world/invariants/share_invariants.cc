@@ -54,11 +54,15 @@ void ShareInvariants::dead_letter_found(const TopicPartition& partition, Offset 
   count(letter.is_rejected ? "dead letters of rejected records" : "dead letters of exhausted records");
 }
 
+void ShareInvariants::observe_deletion(const TopicPartition& partition, Offset end) {
+  Offset& log_start = partitions_[partition].log_start;
+  log_start = std::max(log_start, end);
+}
+
 void ShareInvariants::observe_log(const TopicPartition& partition, LeaderEpoch epoch, Offset epoch_start, Offset start,
                                   Offset end) {
-  Partition& state = partitions_[partition];
-  state.log_start = std::max(state.log_start, start);
-  Offset& written_end = state.written.try_emplace(epoch, epoch_start, end).first->second.second;
+  observe_deletion(partition, start);
+  Offset& written_end = partitions_[partition].written.try_emplace(epoch, epoch_start, end).first->second.second;
   written_end = std::max(written_end, end);
 }
 

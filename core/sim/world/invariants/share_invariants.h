@@ -81,6 +81,7 @@ class ShareInvariants {
   void loaded(Instant at) { loads_.push_back(at); }
   // Called after each turn of a leader. Its own records begin at `epoch_start`.
   void observe_log(const TopicPartition& partition, LeaderEpoch epoch, Offset epoch_start, Offset start, Offset end);
+  void observe_deletion(const TopicPartition& partition, Offset end);
 
   // Checks invariants 2, 3, 4 and 6.
   void check_history();

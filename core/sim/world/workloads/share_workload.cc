@@ -54,6 +54,8 @@ class ShareWorkload : public SimulationRun {
   void read_letter(const RecordView& record);
 
   const LogKind kind_;
+  // The folder and the local start of each partition's last leader with tiering.
+  std::map<TopicPartition, std::pair<RemoteFolder, Offset>> local_starts_;
   const bool refuses_letters_;  // the dead-letter topic is misconfigured until the faults end
   SimClient& client_;
   TransactionInvariants transactions_;
@@ -224,8 +226,13 @@ void ShareWorkload::observe(size_t node) {
   const TopicImage* topic = broker.image() == nullptr ? nullptr : broker.image()->find_topic(kJobs);
   if (topic == nullptr) return;
   for (const TopicPartition& partition : jobs_) {
+    // Turning tiering off makes the last leader's local start the log start, even if that leader is down.
+    const RemoteLogPtr remote = monitor_.newest_image()->remote_log(topic->id, partition.partition);
+    auto& [folder, local_start] = local_starts_[partition];
+    if (remote == nullptr || remote->folder != folder) shares_.observe_deletion(partition, local_start);
     const Replica* replica = broker.replica(*topic, partition.partition);
     if (replica == nullptr || !replica->ready() || !replica->is_leader()) continue;
+    if (replica->remote() != nullptr) local_starts_[partition] = {replica->remote()->folder, replica->local_start()};
     const auto& epochs = replica->log().epochs();
     const LeaderEpoch epoch = replica->leader_epoch();
     const Offset epoch_start = epochs.latest() == epoch ? epochs.lines().back().start_offset : replica->log_end();
