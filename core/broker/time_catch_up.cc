@@ -38,7 +38,8 @@ void TimeCatchUp::tick() {
   if (pending_coordinator_.empty()) pending_coordinator_ = groups_.shards().catch_up(round_);
   // The longer the catch-up has made no progress, the longer it pauses before it checks again.
   const Duration pause = std::clamp((broker_.now - progress_at_) / 8, Duration::from_ms(1), Duration::from_s(1));
-  next_step_ = pending_.empty() && pending_coordinator_.empty() ? Instant::never() : broker_.now + pause;
+  const bool is_done = pending_.empty() && pending_coordinator_.empty() && tiering_.collector().has_caught_up();
+  next_step_ = is_done ? Instant::never() : broker_.now + pause;
 }
 
 Instant TimeCatchUp::next_deadline() const { return round_ == advances_.round() ? next_step_ : broker_.now; }
@@ -70,7 +71,7 @@ std::string TimeCatchUp::waits_for() const {
     const TopicImage* topic = broker_.image->find_topic(partition.first);
     if (topic != nullptr) return std::string(awaited) + " of " + TopicPartition{topic->name, partition.second}.text();
   }
-  return "its next turn";
+  return tiering_.collector().has_caught_up() ? "its next turn" : "the deletion of objects in the bucket";
 }
 
 std::optional<TimeCatchUp::LogRange> TimeCatchUp::log_range(const TopicImage& topic, PartitionIndex index) const {

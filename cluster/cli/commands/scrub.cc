@@ -13,6 +13,7 @@
 
 #include "cluster/cli/admin/cluster_client.h"
 #include "cluster/cli/admin/copy_host.h"
+#include "cluster/cli/admin/tiers.h"
 #include "cluster/cli/commands/commands.h"
 #include "cluster/cli/text_table.h"
 #include "core/foundation/model/settings.h"
@@ -103,6 +104,8 @@ void add_scrub_command(CLI::App& program, int& exit_code) {
       std::fprintf(stderr, "%s.\n", left_text(report).c_str());
     }
     options->json ? print_json(report) : print_scrub(report, !options->only_reports);
+    if (!options->json && !options->only_reports && !find_tiers(client, options->topics).empty())
+      std::puts("The bucket was not read. The leaders of tiered partitions look for missing objects once a day.");
     if (report.count("repaired") + report.count("not compared") < report.findings.size() || !report.down.empty() ||
         !report.older.empty())
       exit_code = kDamageIsLeft;

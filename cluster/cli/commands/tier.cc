@@ -47,6 +47,7 @@ std::string use_text(const admin::RemoteTopicInfo& topic) {
   const auto add = [&](const std::string& use, const std::string& name) {
     uses.push_back(name == topic.name ? use : use + " as " + name);
   };
+  if (topic.is_deleted) uses.emplace_back("deleted");
   if (!topic.owned_as.empty()) add("owned", topic.owned_as);
   for (const std::string& name : topic.attached_as) add("attached", name);
   return uses.empty() ? "-" : CLI::detail::join(uses, ", ");
@@ -172,8 +173,8 @@ void add_tier_command(CLI::App& program) {
   add_all_option(*command, *options);
   command->require_subcommand(1);
   add_action(*command, "list",
-             "Lists the topics in the bucket, whichever cluster wrote them, and says which of them this cluster owns "
-             "or has attached.",
+             "Lists the topics in the bucket, whichever cluster wrote them, and says which of them this cluster owns, "
+             "has attached or has deleted.",
              options, list_bucket);
   add_action(*command, "describe",
              "Shows the offsets and sizes of both tiers of each partition, and why it is halted or cannot upload.",

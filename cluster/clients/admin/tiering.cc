@@ -113,7 +113,8 @@ Future<Done> add_remote_topics(Admin admin, const std::shared_ptr<BucketListing>
                                  .name = std::string(topic.name.view()),
                                  .problem = std::string(topic.problem.view()),
                                  .largest_timestamp = topic.name.empty() ? -1 : topic.largest_timestamp,
-                                 .folder_ids = {topic.folder_ids.begin(), topic.folder_ids.end()}});
+                                 .folder_ids = {topic.folder_ids.begin(), topic.folder_ids.end()},
+                                 .is_deleted = topic.is_deleted});
       for (const auto& [name, value] : topic.settings)
         listing->topics.back().settings.emplace(name.view(), value.view());
     }
@@ -245,6 +246,7 @@ void check_retention(const RemoteTopicInfo& source, const SettingInfo& own) {
                                             "` first. You can shorten the retention after the take-over");
 }
 
+// Each leader repeats these checks for its own partition. Here they keep a take-over from succeeding only in part.
 Future<Done> check_take_over(Admin admin, const RemoteLogs& logs) {
   const auto is_attached = [](const RemoteLogInfo& log) { return log.state == RemoteLogState::attached; };
   if (std::ranges::none_of(logs, is_attached)) return Done();
@@ -320,6 +322,7 @@ Fields RemoteTopicInfo::fields() const {
           {"topicId", id.text()},
           {"partitions", folder_ids.size()},
           {"largestTimestamp", null_if(largest_timestamp < 0, largest_timestamp)},
+          {"deleted", is_deleted},
           {"ownedAs", null_if_empty(owned_as)},
           {"attachedAs", attached_as},
           {"settings", settings},

@@ -36,7 +36,7 @@ struct RemoteLogInfo {
   int64_t remote_size = 0;
   std::string halt_reason{};
   std::optional<Local> local{};
-  // Says why uploads fail, which objects are missing, or why the local part is unknown.
+  // Says why uploads fail, which objects are missing, how the source has changed, or why the local part is unknown.
   std::string problem{};
 
   [[nodiscard]] bool is_halted() const { return !halt_reason.empty(); }
@@ -66,6 +66,8 @@ struct RemoteTopicInfo {
   int64_t largest_timestamp = -1;
   std::vector<Uuid> folder_ids{};
   std::map<std::string, std::string> settings{};
+  // This cluster has deleted the topic or turned its tiering off, and will empty the folders.
+  bool is_deleted = false;
   // These topics of this cluster use the folders.
   std::string owned_as{};
   std::vector<std::string> attached_as{};

@@ -273,6 +273,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_reads_failing. `ottla cluster` says what to do."
 
+      - alert: OttlaRemoteSourceChanged
+        expr: ottla_condition{code="remote_source_changed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $labels.instance }} reports remote_source_changed. `ottla cluster` says what to do."
+
       - alert: OttlaReplicaAhead
         expr: ottla_condition{code="replica_ahead"} > 0
         for: 1m

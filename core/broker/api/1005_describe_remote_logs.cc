@@ -25,7 +25,7 @@ Response::Partition describe(const Services& services, const TopicImage& topic, 
     result.log_start = log->start.value();
     result.remote_end = log->upload_offset().value();
     result.remote_size = log->has_records() ? log->root.all.size : 0;
-    result.halt_reason = arena.copy(log->halt_reason);
+    (log->is_read_only() ? result.problem : result.halt_reason) = arena.copy(log->halt_reason);
   }
   const Replica* replica = services.partitions->replicas.table().peek({topic.id, index});
   const RemoteLogTask* task = replica == nullptr ? nullptr : services.tiering->find_task(replica->number());
@@ -35,7 +35,8 @@ Response::Partition describe(const Services& services, const TopicImage& topic, 
   result.log_end = replica->high_watermark().value();
   result.local_size = replica->log().size();
   result.waiting_size = status.waiting_size;
-  result.problem = arena.copy(status.missing.empty() ? status.failure : status.missing);
+  const std::string& problem = status.missing.empty() ? status.failure : status.missing;
+  if (!problem.empty()) result.problem = arena.copy(problem);
   result.is_source_empty = status.is_source_empty;
   return result;
 }

@@ -18,8 +18,8 @@ using Response = wire::ListRemoteTopicsResponse;
 
 class DelayedListing final : public DelayedOperation {
  public:
-  DelayedListing(RequestContextPtr context, std::string url, remote::StopFlag stop)
-      : context_(std::move(context)), url_(std::move(url)), stop_(std::move(stop)) {}
+  DelayedListing(RequestContextPtr context, ImagePtr image, std::string url, remote::StopFlag stop)
+      : context_(std::move(context)), image_(std::move(image)), url_(std::move(url)), stop_(std::move(stop)) {}
   ~DelayedListing() override { *stop_ = true; }
 
   bool wake(Wake, LogNumber) override {
@@ -34,6 +34,14 @@ class DelayedListing final : public DelayedOperation {
     }
     const auto topics = context_->arena().array<Response::Topic>(listing.topics().size());
     for (size_t at = 0; at < topics.size(); ++at) describe(listing.topics()[at], topics[at]);
+    image_->for_each_tombstone([&](const RemoteLogPtr& tombstone) {
+      const RemoteFolder& folder = tombstone->folder;
+      const auto topic = std::ranges::find(topics, folder.topic, &Response::Topic::topic_id);
+      // The folder of a halted partition is never emptied.
+      if (topic != topics.end() && !tombstone->is_halted() && folder.index.value() < std::ssize(topic->folder_ids))
+        topic->is_deleted |= topic->folder_ids[static_cast<size_t>(folder.index.value())] == folder.id;
+      return true;
+    });
     context_->respond(Response{
         .url = std::string_view(url_), .topics = topics, .next_cursor = std::string_view(listing.next_cursor())});
     return true;
@@ -64,6 +72,7 @@ class DelayedListing final : public DelayedOperation {
   }
 
   const RequestContextPtr context_;
+  const ImagePtr image_;
   const std::string url_;
   const remote::StopFlag stop_;
 };
@@ -86,9 +95,10 @@ void handle(Services& services, RequestContextPtr context, const Request& reques
   auto job =
       std::make_unique<remote::ListTopics>(*bucket, std::string(request.cursor.view()), limits::kListedRemoteTopicsMax);
   job->set_stop_flag(stop);
-  services.purgatory->await_job(services.jobs->start(std::move(job)),
-                                std::make_unique<DelayedListing>(std::move(context), bucket->url(""), stop),
-                                services.now + kListingTimeMax);
+  services.purgatory->await_job(
+      services.jobs->start(std::move(job)),
+      std::make_unique<DelayedListing>(std::move(context), services.image, bucket->url(""), stop),
+      services.now + kListingTimeMax);
 }
 
 }  // namespace ottla::api::list_remote_topics

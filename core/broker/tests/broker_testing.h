@@ -39,15 +39,18 @@ class BrokerHost {
   ~BrokerHost();
 
   // --- Lifecycle
-  void start();                              // until ready
-  void stop();                               // cleanly
-  void cut_power();                          // the broker is gone, and everything that was not synced may be lost
-  std::optional<AdminCredentials> admin;     // makes the cluster secure at the next start
-  int64_t turn_work_max = kTurnWorkDefault;  // from the next start on
-  MemoryBudget memory;                       // the same
-  Bucket* bucket = nullptr;                  // the same
-  remote::Layout remote_layout;              // the same
-  std::function<void(BrokerListener&)> change_sasl_listener;  // the same
+  void start();      // until ready
+  void stop();       // cleanly
+  void cut_power();  // the broker is gone, and everything that was not synced may be lost
+
+  // The next six members take effect at the next start. An admin makes the cluster secure.
+  std::optional<AdminCredentials> admin;
+  int64_t turn_work_max = kTurnWorkDefault;
+  MemoryBudget memory;
+  Bucket* bucket = nullptr;
+  remote::Layout remote_layout;
+  std::function<void(BrokerListener&)> change_sasl_listener;
+
   [[nodiscard]] bool running() const { return broker_ != nullptr; }
   Broker& broker() { return *broker_; }
   sim::SimDisk& disk() { return disk_; }

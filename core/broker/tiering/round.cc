@@ -1,8 +1,12 @@
 #include "core/broker/tiering/round.h"
 
 #include "core/broker/partitions/cold_reads.h"
+#include "core/foundation/io/memory_file.h"
+#include "core/foundation/model/handles/topics.h"
 #include "core/foundation/model/limits/tiering.h"
+#include "core/foundation/model/settings.h"
 #include "core/protocol/record/batch_view.h"
+#include "core/protocol/record/control_records.h"
 #include "core/replication/replica/replica.h"
 #include "core/storage/remote/rules.h"
 
@@ -11,6 +15,39 @@ namespace {
 
 RemoteRound::Outcome refusal(ErrorCode error) {
   return {.error = "the controller has refused the commit: " + std::string(error_name(error))};
+}
+
+// A take-over with a shorter retention than the source's would delete the difference at once.
+std::string find_shorter_retention(const remote::TopicDescription& own, const remote::TopicDescription& source) {
+  const auto limit = [](const remote::TopicDescription& topic, std::string_view name) {
+    const auto found = std::ranges::find(topic.settings, name, [](const auto& each) { return each.first; });
+    const int64_t value = found == topic.settings.end() ? 0 : read_integer(found->second).value_or(0);
+    return value < 0 ? INT64_MAX : value;
+  };
+  for (const std::string_view name : {settings::kRetentionMs.name, settings::kRetentionBytes.name}) {
+    const int64_t needed = limit(source, name);
+    if (limit(own, name) >= needed) continue;
+    return "the take-over waits until the topic has its source's " + std::string(name) + "=" +
+           std::to_string(needed == INT64_MAX ? -1 : needed);
+  }
+  return {};
+}
+
+// Returns the markers of the root's unfinished transactions from its end on, as many as fit below `end`. A batch without
+// records takes the remaining offsets.
+Bytes make_pending_markers(const remote::Root& root, Offset end, LeaderEpoch epoch) {
+  const Timestamp time = std::max(root.entries.back().largest_timestamp, Timestamp::from_ms(0));
+  BatchBuilder builder;
+  BytesBuffer out;
+  Offset next = root.upload.end;
+  for (const auto& [producer, pending] : root.pending_markers) {
+    if (next == end) break;
+    const ControlRecordType type = pending.commits ? ControlRecordType::commit : ControlRecordType::abort;
+    append_transaction_end({type, {}, producer, pending.producer_epoch, time, next, epoch}, builder, out);
+    next = next + 1;
+  }
+  if (next < end) out.append(make_empty_batch(end));
+  return out.freeze();
 }
 
 }  // namespace
@@ -72,9 +109,38 @@ void RemoteRound::on_inspected(remote::InspectFolder& job) {
   if (job.root() == nullptr && record_->version() > 0) return set_halt_reason("its folder has no complete root");
   newest_ = job.root();
   newest_start_ = std::max(record_->start, job.log_start());
-  if (record_->state == RemoteLogState::attached) return adopt();
-  // A deposed leader may have listed its successor's root, and would halt the partition with one that is further ahead.
-  // So a commit that changes nothing first proves that this broker still led after the listing.
+  if (!record_->is_read_only()) return confirm_leadership();
+  // A source grows, and turns tiering off and on, as a whole. So only the first partition watches its folders while
+  // nothing is uploaded. The count in a root proves nothing, because the source may be lost before all roots have it.
+  const bool is_first = record_->index == PartitionIndex(0);
+  const bool may_have_grown = newest_ != nullptr && newest_->topic.partition_count > topic_.partition_count;
+  const bool may_be_replaced = newest_ == nullptr || record_->state == RemoteLogState::claiming ||
+                               (is_first && newest_->upload == record_->root.upload);
+  if (!may_be_replaced && !may_have_grown) return follow_source("");
+  run(std::make_unique<remote::CompareFolders>(*context_.bucket, record_->folder,
+                                               roots_.empty() ? UploadId() : roots_.back(), is_first || may_have_grown),
+      &RemoteRound::on_folders_compared);
+}
+
+void RemoteRound::on_folders_compared(remote::CompareFolders& job) {
+  if (leader() == nullptr) return;
+  if (job.partition_count() > topic_.partition_count)
+    return follow_source("its source has grown to " + std::to_string(job.partition_count()) + " partitions");
+  follow_source(job.has_newer_folder() ? "its source has begun a new folder" : "");
+}
+
+void RemoteRound::follow_source(std::string change) {
+  const bool is_attached = record_->state == RemoteLogState::attached;
+  if (change.empty() && is_attached && newest_ == nullptr)
+    change = "the bucket has nothing of it, because its folder is lost or was not written yet";
+  if (change.empty() && !is_attached && newest_ != nullptr) change = find_shorter_retention(topic_, newest_->topic);
+  if (is_attached) return adopt(std::move(change));
+  change.empty() ? confirm_leadership() : set_halt_reason(std::move(change));
+}
+
+// A deposed leader may have listed its successor's root, and would halt the partition with one that is further ahead. So
+// a commit that changes nothing first proves that this broker still led after the listing.
+void RemoteRound::confirm_leadership() {
   const auto confirmed = [this](ErrorCode error) {
     if (error != ErrorCode::none) return end(refusal(error));
     if (const Replica* current = leader()) compare_logs(*current);
@@ -101,15 +167,16 @@ void RemoteRound::inspect_owned(const Replica& replica, const remote::RootPtr& c
   continue_upload();
 }
 
-void RemoteRound::adopt() {
+void RemoteRound::adopt(std::string source_change) {
   RemoteLog changed = *record_;
+  changed.halt_reason = std::move(source_change);
   if (newest_ == nullptr) {
-    if (!record_->is_unexplored()) return end({.is_source_empty = true});
+    if (changed == *record_ && !record_->is_unexplored()) return end({.is_source_empty = true});
     changed.root.upload.nonce = Uuid::random(*context_.broker.entropy);
     return commit(RemoteLogChange::Kind::adopt, std::move(changed));
   }
   const bool is_new = remote::should_adopt(*record_, newest_->upload);
-  if (!is_new && newest_start_ == record_->start) return set_halt_reason("");
+  if (!is_new && newest_start_ == record_->start) return set_halt_reason(std::move(changed.halt_reason));
   if (is_new) changed.root = newest_->summary();
   changed.start = newest_start_;
   commit(RemoteLogChange::Kind::adopt, std::move(changed), is_new ? newest_ : nullptr);
@@ -160,17 +227,34 @@ void RemoteRound::on_block_loaded(remote::LoadBlocks& job) {
 
 // The newest root may end below the local start, if the bucket is an older copy. The offsets between them are lost, and
 // become a gap. Otherwise they would count as deleted, and with them the whole history.
+//
+// The markers that are pending at the root's end are lost too, unless the local log continues there. So the take-over
+// writes them again. Without them, a copy of the partition would abort their transactions or keep them open.
 void RemoteRound::take_over(const Replica& replica) {
   const Offset from =
       std::max({record_->start, newest_start_, newest_ == nullptr ? record_->end() : newest_->upload.end});
-  const Offset end = std::max(from, replica.local_start());
+  const bool has_markers = newest_ != nullptr && from == newest_->upload.end && !newest_->pending_markers.empty();
+  const bool is_foreign = foreign_.end > replica.local_start();
+  const bool restarts = record_->is_read_only() || is_foreign;
+  const Offset end =
+      std::max(from + (has_markers && restarts ? std::ssize(newest_->pending_markers) : 0), replica.local_start());
+  if (is_foreign) foreign_.end = std::max(foreign_.end, end);
   begin_root(newest_, from, end, remote::take_over_version(*record_, roots_));
   root_->start = std::max(root_->start, newest_start_);
   if (from == end) return continue_upload();
-  is_encoding_ = true;
-  run(std::make_unique<remote::EncodeObject>(
-          remote::EncodeObject::Input{.object = {root_->upload, 0}, .batches = {}, .start = from, .end_max = end}),
-      &RemoteRound::on_encoded);
+  remote::EncodeObject::Input input{.object = {root_->upload, 0},
+                                    .batches = {},
+                                    .start = from,
+                                    .end_max = end,
+                                    .block_size = context_.layout.block_size};
+  if (has_markers) {
+    // A gap has no epoch, so that it contradicts no log. Markers that take new offsets must contradict other records.
+    const LeaderEpoch last = std::ranges::max(newest_->entries, {}, &remote::IndexEntry::last_epoch).last_epoch;
+    const auto markers =
+        std::make_shared<MemoryFile>(make_pending_markers(*newest_, end, restarts ? last : kNoLeaderEpoch));
+    input.batches = {markers, 0, std::ssize(markers->bytes())};
+  }
+  encode(std::move(input));
 }
 
 void RemoteRound::begin_root(const remote::RootPtr& base, Offset from, Offset end, int64_t version) {
@@ -178,7 +262,8 @@ void RemoteRound::begin_root(const remote::RootPtr& base, Offset from, Offset en
            .upload = {end, version, Uuid::random(*context_.broker.entropy)},
            .start = base == nullptr ? from : std::max(base->start, record_->start),
            .topic = std::move(topic_),
-           .entries = base == nullptr ? remote::IndexPage() : base->entries};
+           .entries = base == nullptr ? remote::IndexPage() : base->entries,
+           .pending_markers = base == nullptr ? remote::PendingMarkers() : base->pending_markers};
   next_ = from;
 }
 
@@ -205,11 +290,16 @@ void RemoteRound::continue_upload() {
   }
   std::optional<remote::EncodeObject::Input> input = read_next(replica->log());
   if (!input.has_value()) return;
-  const auto size = static_cast<size_t>(input->batches.size);
   cold_read_count_ = 0;
+  encode(std::move(*input));
+}
+
+void RemoteRound::encode(remote::EncodeObject::Input input) {
+  const auto size = static_cast<size_t>(input.batches.size);
   is_encoding_ = true;
   context_.charge_upload(size);
-  run(std::make_unique<remote::EncodeObject>(std::move(*input)), &RemoteRound::on_encoded, size);
+  input.pending_markers = std::move(root_->pending_markers);
+  run(std::make_unique<remote::EncodeObject>(std::move(input)), &RemoteRound::on_encoded, size);
 }
 
 std::optional<remote::EncodeObject::Input> RemoteRound::read_next(Log& log) {
@@ -270,6 +360,7 @@ void RemoteRound::on_encoded(remote::EncodeObject& job) {
   is_encoding_ = false;
   if (!job.error().empty()) return end({.error = job.error()});
   root_->entries.insert(root_->entries.end(), job.entries().begin(), job.entries().end());
+  root_->pending_markers = job.take_pending_markers();
   next_ = job.entries().back().end;
   root_->entries.back().ends_span |= next_ == root_->upload.end;
   Bytes bytes = job.take_bytes();

@@ -1,7 +1,7 @@
 // One round of a leader with its folder in the bucket. It lists the roots, and then commits at most one change:
 //
 //   owned                it checks that nobody else has written there, puts the objects and a new root, and commits it
-//   attached             it adopts the newest root
+//   attached             it adopts the newest root, and reports a source that has other partitions or folders now
 //   claiming, resuming   it writes the newest root again, with a version that makes the former owner halt
 //
 // A round deletes nothing. It may be dropped at any moment, and a later sweep removes what it has left.
@@ -51,10 +51,14 @@ class RemoteRound {
 
   void on_inspected(remote::InspectFolder& job);
   void inspect_owned(const Replica& replica, const remote::RootPtr& committed);
-  void adopt();
+  void on_folders_compared(remote::CompareFolders& job);
+  void follow_source(std::string change);
+  void adopt(std::string source_change);
+  void confirm_leadership();
   void compare_logs(const Replica& replica);
   void on_block_loaded(remote::LoadBlocks& job);
   void take_over(const Replica& replica);
+  void encode(remote::EncodeObject::Input input);
   void begin_root(const remote::RootPtr& base, Offset from, Offset end, int64_t version);
 
   // Returns nothing if the round has to wait, or has ended.

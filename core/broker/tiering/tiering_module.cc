@@ -25,6 +25,10 @@ void TieringModule::apply(const MetadataDelta& delta) {
   if (is_in_use_ && (!delta.brokers().empty() || !delta.configs().empty() ||
                      std::ranges::any_of(delta.remote_logs(), &RemoteLog::is_tombstone)))
     collector_.request_scan();
+  const auto is_new_tombstone = [](const RemoteLogPtr& log) {
+    return log->is_tombstone() && log->deleted_at == Timestamp::none();
+  };
+  if (std::ranges::any_of(delta.remote_logs(), is_new_tombstone)) collector_.note_deletion();
   // A replica that is destroyed sends no notice.
   if (delta.topics().empty() && delta.remote_logs().empty()) return;
   for (const LogNumber log : context_.rounds) tasks_.at(log).request_visit();

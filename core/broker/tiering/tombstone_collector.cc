@@ -20,11 +20,20 @@ bool TombstoneCollector::is_collector() const {
   return lowest != brokers.end() && lowest->first == context_.broker.self;
 }
 
-bool TombstoneCollector::has_room() const { return busy_.size() < kBusyFoldersMax && job_count_ < kEmptyingFoldersMax; }
+bool TombstoneCollector::may_begin_more() const {
+  return busy_.size() < kBusyFoldersMax && job_count_ < kEmptyingFoldersMax;
+}
 
 Instant TombstoneCollector::next_deadline() const {
   if (paused_at_ == nullptr) return next_scan_;
-  return has_room() ? std::max(next_step_, failures_.retry_at) : Instant::never();
+  return may_begin_more() ? std::max(next_step_, failures_.retry_at) : Instant::never();
+}
+
+bool TombstoneCollector::has_caught_up() const {
+  bool has_tombstones = false;
+  context_.broker.image->for_each_tombstone([&](const RemoteLogPtr&) { return !(has_tombstones = true); });
+  if (!has_tombstones || !is_collector() || !context_.is_clock_trusted || failures_.count > 0) return true;
+  return busy_.empty() && paused_at_ == nullptr && next_scan_ > context_.broker.now + kScanPause;
 }
 
 void TombstoneCollector::turn() {
@@ -41,7 +50,7 @@ void TombstoneCollector::turn() {
   const auto visit = [&](const RemoteLogPtr& tombstone) {
     next_scan_ = std::min(next_scan_, now + kTombstoneScanInterval);
     const bool backs_off = tombstone->state == RemoteLogState::emptying && now < failures_.retry_at;
-    if (backs_off || !has_room() || ++count > kScannedPerStepMax) {
+    if (backs_off || !may_begin_more() || ++count > kScannedPerStepMax) {
       paused_at_ = tombstone;
       return false;
     }
@@ -60,7 +69,7 @@ void TombstoneCollector::handle(const RemoteLogPtr& tombstone) {
   }
   RemoteLog changed = *tombstone;
   if (tombstone->deleted_at == Timestamp::none()) {
-    changed.deleted_at = broker.wall;
+    changed.deleted_at = last_deletion_ == Timestamp::none() ? broker.wall : last_deletion_;
     return commit(RemoteLogChange::Kind::set_deleted_at, std::move(changed));
   }
   const TimeAdvances* advances = broker.options.time_advances;

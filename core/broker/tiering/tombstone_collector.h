@@ -16,9 +16,13 @@ class TombstoneCollector {
 
   // Call this when the tombstones or the brokers have changed.
   void request_scan() { next_scan_ = std::min(next_scan_, context_.broker.now + kScanPause); }
+  // Call this when the image has got a tombstone without a time.
+  void note_deletion() { last_deletion_ = context_.is_clock_trusted ? context_.broker.wall : Timestamp::none(); }
   void turn();
   [[nodiscard]] Instant next_deadline() const;
 
+  // Whether everything that is due has been done, or cannot be done.
+  [[nodiscard]] bool has_caught_up() const;
   // Says why folders cannot be emptied. The text is empty unless that keeps failing.
   [[nodiscard]] std::string failure() const { return failures_.are_lasting() ? failures_.last : ""; }
 
@@ -27,7 +31,7 @@ class TombstoneCollector {
   static constexpr Duration kScanPause = Duration::from_ms(50);
 
   [[nodiscard]] bool is_collector() const;
-  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool may_begin_more() const;
   void handle(const RemoteLogPtr& tombstone);
   void empty_folder(const RemoteLogPtr& tombstone);
   void commit(RemoteLogChange::Kind kind, RemoteLog changed);
@@ -37,6 +41,8 @@ class TombstoneCollector {
   // A scan pauses at this tombstone while too much is running. So every tombstone gets its turn, even if others fail.
   RemoteLogPtr paused_at_;
   Instant next_step_;
+  // All tombstones existed at this time. A test may advance the time before the next scan.
+  Timestamp last_deletion_ = Timestamp::none();
   // The folders for which a commit or a job is running.
   std::map<RemoteFolder, TaskLifetime> busy_;
   size_t job_count_ = 0;

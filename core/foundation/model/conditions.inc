@@ -33,9 +33,10 @@ OTTLA_CONDITION(logs_offline, check_replicas, critical, partition,
                 "Check the device and the kernel log, and then restart the node.")
 OTTLA_CONDITION(remote_log_halted, check_tiering, critical, partition,
                 "Tiered storage of partition {subject} is halted on {node}: {detail}.",
-                "The partition serves clients, but uploads and deletes nothing. If ottla.remote.url is wrong, correct it. "
-                "If this cluster should own the folder, stop any other cluster that writes there, and run `ottla tier "
-                "take-over`.")
+                "The partition takes writes and serves its local records, but uploads and deletes nothing. If "
+                "ottla.remote.url is wrong, correct it. If this cluster should own the folder, stop any other cluster that "
+                "writes there, and run `ottla tier take-over`. If the folder is lost for good, set "
+                "remote.log.delete.on.disable=true, and turn remote.storage.enable off and on.")
 OTTLA_CONDITION(remote_objects_missing, check_tiering, critical, partition,
                 "The bucket lacks records of partition {subject}, as {node} has found: {detail}.",
                 "Consumers of these offsets get errors. Remove any lifecycle rule from the bucket, and restore the objects "
@@ -53,6 +54,11 @@ OTTLA_CONDITION(remote_reads_failing, check_tiering, warning, partition,
                 "{Node} cannot read partition {subject} from the bucket: {detail}.",
                 "Consumers of old records retry, and skip nothing. Check the store, ottla.remote.url and the node's "
                 "credentials.")
+OTTLA_CONDITION(remote_source_changed, check_tiering, warning, partition,
+                "The attached partition {subject} on {node} no longer matches its source: {detail}.",
+                "If ottla.remote.url is wrong, correct it. If a take-over waits for a setting, change that. Otherwise "
+                "delete the topic, and attach it again. If a take-over had begun, repeat it at once, because the "
+                "folders that it has taken are emptied after ottla.remote.delete.delay.ms.")
 OTTLA_CONDITION(replica_ahead, check_replicas, warning, partition,
                 "Partition {subject} has records that its leader lacks on {node}: {detail}.",
                 "The replica keeps them. It takes over from the leader, or copies them to a folder before it follows.")

@@ -99,7 +99,7 @@ struct RemoteLog {
   // The log start offset of the partition. It rises before the root's start does.
   Offset start{0};
   RootSummary root{};
-  // Says why the leader uploads and deletes nothing. It is empty unless the partition is halted.
+  // Says why the leader uploads and deletes nothing. For a read-only partition it says how the source has changed.
   std::string halt_reason{};
   // A broker sets this time when it first sees the tombstone.
   Timestamp deleted_at = Timestamp::none();
@@ -114,7 +114,7 @@ struct RemoteLog {
   // Everything below this offset is in the bucket, or was deleted.
   [[nodiscard]] Offset upload_offset() const { return std::max(start, end()); }
   [[nodiscard]] bool has_records() const { return start < end(); }
-  [[nodiscard]] bool is_halted() const { return !halt_reason.empty(); }
+  [[nodiscard]] bool is_halted() const { return !halt_reason.empty() && !is_read_only(); }
   [[nodiscard]] bool has_missing_objects() const { return missing.end > start; }
   // No leader has looked at the attached folder yet, so its offsets are not known. An empty folder gets a nonce.
   [[nodiscard]] bool is_unexplored() const { return is_read_only() && root.upload == UploadId(); }
@@ -134,7 +134,7 @@ struct RemoteLogChange {
     // The leader of the partition sends these.
     create = 0,
     upload = 1,     // root
-    adopt = 2,      // root, which another cluster has written
+    adopt = 2,      // root, which another cluster has written, and halt_reason
     take_over = 3,  // root, whose version is far ahead, and foreign
     raise_start = 4,
     set_halt_reason = 5,

@@ -20,6 +20,7 @@ constexpr size_t kKeyNumberWidth = 20;
 constexpr size_t kObjectNumberWidth = 10;
 constexpr size_t kEntrySize = 94;
 constexpr size_t kAbortedSize = 24;
+constexpr size_t kPendingMarkerSize = 19;
 // Sums and steps of these numbers cannot overflow.
 constexpr int64_t kOffsetMax = INT64_MAX / 4 * 3;
 constexpr int64_t kEntryBatchesSizeMax = INT64_MAX / (limits::kRemotePageSizeMax / kEntrySize) / 2;
@@ -107,8 +108,29 @@ FormatResult<IndexPage> read_entries(ByteReader& from) {
     if (!is_in_range(entries[at])) return Failure(FormatError::bad_number);
     if (at > 0 && entries[at].start != entries[at - 1].end) return Failure(FormatError::not_ascending);
   }
-  if (!from.done()) return Failure(FormatError::size_mismatch);
   return entries;
+}
+
+void append_pending_markers(BytesBuffer& out, const PendingMarkers& markers) {
+  append_be(out, static_cast<uint32_t>(markers.size()));
+  for (const auto& [producer, marker] : markers) {
+    append_be(out, producer.value());
+    append_be(out, marker.producer_epoch.value());
+    append_be(out, marker.last_offset.value());
+    append_be(out, static_cast<uint8_t>(marker.commits));
+  }
+}
+
+FormatResult<void> read_pending_markers(ByteReader& from, Root& root) {
+  for (size_t left = from.count(kPendingMarkerSize); left > 0; --left) {
+    const ProducerId producer(from.number<int64_t>());
+    const PendingMarker marker{ProducerEpoch(from.number<int16_t>()), Offset(from.number<int64_t>()),
+                               from.number<uint8_t>() != 0};
+    if (producer < ProducerId(0) || marker.producer_epoch < ProducerEpoch(0) || marker.last_offset < root.start ||
+        marker.last_offset >= root.upload.end || !root.pending_markers.emplace(producer, marker).second)
+      return Failure(FormatError::bad_number);
+  }
+  return {};
 }
 
 void append_topic(BytesBuffer& out, const TopicDescription& topic) {
@@ -205,6 +227,7 @@ IndexEntry encode_page(std::span<const IndexEntry> entries, const ObjectId& obje
 FormatResult<IndexPage> decode_page(const IndexEntry& entry, BytesView bytes) {
   OTTLA_TRY(ByteReader body, open_frame(kPageMagic, entry, bytes));
   OTTLA_TRY(IndexPage entries, read_entries(body));
+  if (!body.done()) return Failure(FormatError::size_mismatch);
   // The levels fall, so every descent ends.
   if (entries.empty() || entries.front().start != entry.start || entries.back().end != entry.end ||
       std::ranges::count(entries, entry.level - 1, &IndexEntry::level) != std::ssize(entries))
@@ -248,6 +271,7 @@ Bytes encode_root(Root& root) {
   append_be(out, root.start.value());
   append_topic(out, root.topic);
   append_entries(out, root.entries);
+  append_pending_markers(out, root.pending_markers);
   frame.finish();
   root.crc = frame_crc(out.view());
   return out.freeze();
@@ -266,6 +290,8 @@ FormatResult<Root> decode_root(const RemoteFolder& folder, const UploadId& uploa
   for (size_t left = body.count(2 * sizeof(uint32_t)); left > 0; --left)
     root.topic.settings.push_back({read_string(body), read_string(body)});
   OTTLA_TRY(root.entries, read_entries(body));
+  OTTLA_TRY_DONE(read_pending_markers(body, root));
+  if (!body.done()) return Failure(FormatError::size_mismatch);
   if (path != folder.path() || root.upload != upload) return Failure(FormatError::bad_identity);
   const bool covers_its_offsets =
       root.entries.empty() ? root.start == upload.end

@@ -9,6 +9,7 @@
 // The decoders take any bytes, because an attached folder was written by somebody else.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -84,6 +85,18 @@ struct TopicDescription {
   friend bool operator==(const TopicDescription&, const TopicDescription&) = default;
 };
 
+// An upload ends at or below the last stable offset, so its transactions are decided. But one of them may have its
+// marker beyond that end. A take-over that drops the records beyond the end has to write that marker again.
+struct PendingMarker {
+  ProducerEpoch producer_epoch = kNoProducerEpoch;
+  // The transaction's last offset in the bucket.
+  Offset last_offset;
+  bool commits = true;
+
+  friend bool operator==(const PendingMarker&, const PendingMarker&) = default;
+};
+using PendingMarkers = std::map<ProducerId, PendingMarker>;
+
 struct Root {
   RemoteFolder folder;
   UploadId upload;
@@ -93,6 +106,7 @@ struct Root {
   TopicDescription topic;
   // The first entry points to a block, and covers `start`. The last one ends at upload.end.
   IndexPage entries;
+  PendingMarkers pending_markers{};
   // encode_root() and decode_root() set the checksum.
   uint32_t crc = 0;
 

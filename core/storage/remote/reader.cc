@@ -193,7 +193,7 @@ std::map<Reader::Key, Reader::Load>::iterator Reader::find_load(const Source& so
   return loads_.end();
 }
 
-// Four blocks, with room for the small one that may end an object.
+// A request takes four blocks, and also the small one that may end an object.
 int64_t Reader::request_size() const { return options_.layout.block_size * 9 / 2; }
 
 Reader::Load Reader::plan_load(const Source& source, Offset offset) {

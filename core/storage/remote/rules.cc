@@ -34,7 +34,7 @@ Result<RemoteLog, ErrorCode> commit_root(RemoteLog log, const RemoteLogChange& c
     return Failure(ErrorCode::invalid_update_version);
   log.root = change.log.root;
   log.start = std::max({log.start, log.root.start, change.kind == Kind::adopt ? change.log.start : Offset(0)});
-  log.halt_reason.clear();
+  log.halt_reason = change.kind == Kind::adopt ? change.log.halt_reason : "";
   if (change.kind != Kind::take_over) return log;
   log.state = RemoteLogState::owned;
   log.foreign = change.log.foreign;

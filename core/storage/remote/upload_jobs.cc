@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/foundation/model/limits/metadata.h"
+#include "core/foundation/model/limits/tiering.h"
 #include "core/protocol/record/batch_builder.h"
 #include "core/protocol/record/batch_view.h"
 
@@ -70,6 +72,37 @@ void InspectFolder::find_rivals() {
   rivals.resize(std::min(rivals.size(), kRivalsMax));
 }
 
+// --- CompareFolders
+
+CompareFolders::CompareFolders(Bucket& bucket, const RemoteFolder& folder, const UploadId& newest, bool lists_all)
+    : BucketJob(bucket, JobPriority::background), folder_(folder), newest_(newest), lists_all_(lists_all) {
+  if (!lists_all) folders_cursor_.after = std::to_string(folder.index.value()) + "-";
+}
+
+BucketResult<Job::Step> CompareFolders::advance() {
+  if (!folders_cursor_.is_done) {
+    OTTLA_TRY(const std::vector<std::string> names,
+              list(folder_.topic.text(), folders_cursor_, Bucket::Listed::folders));
+    folders_cursor_.is_done |= !lists_all_;
+    for (const std::string& name : names) {
+      const std::optional<RemoteFolder> other = parse_folder_name(folder_.topic, name);
+      if (!other.has_value() || *other == folder_ || other->index.value() >= limits::kPartitionsMax) continue;
+      partition_count_ = std::max(partition_count_, other->index.value() + 1);
+      if (other->index == folder_.index && others_.size() < limits::kRemoteRootsMax) others_.push_back(*other);
+    }
+  } else {
+    std::vector<UploadId> roots;
+    OTTLA_TRY_DONE(list_roots(others_.back(), roots_cursor_, roots));
+    has_newer_folder_ = !roots.empty() && roots.back() > newest_;
+    if (roots_cursor_.is_done) {
+      others_.pop_back();
+      roots_cursor_ = {};
+    }
+  }
+  const bool is_done = has_newer_folder_ || (folders_cursor_.is_done && others_.empty());
+  return is_done ? Step::done : Step::more;
+}
+
 // --- EncodeObject
 
 Job::Step EncodeObject::step() {
@@ -89,7 +122,18 @@ Job::Step EncodeObject::step() {
   entry.ends_span = entry.end == input_.end_max;
   block.finish(input_.aborted, entry);
   entries_.push_back(entry);
-  return input_.batches.size > 0 ? Step::more : Step::done;
+  if (input_.batches.size > 0) return Step::more;
+  mark_aborted();
+  return Step::done;
+}
+
+void EncodeObject::mark_aborted() {
+  for (const AbortedTransaction& aborted : input_.aborted) {
+    const auto pending = input_.pending_markers.find(aborted.producer_id);
+    if (pending == input_.pending_markers.end()) continue;
+    const Offset last = pending->second.last_offset;
+    if (aborted.first_offset <= last && last < aborted.last_offset) pending->second.commits = false;
+  }
 }
 
 // Makes sure that `size` bytes of the slice lie in the object from the position `first` on.
@@ -128,6 +172,12 @@ Result<void, std::string> EncodeObject::append_batches(IndexEntry& entry) {
     entry.last_epoch = batch->leader_epoch();
     entry.largest_timestamp = std::max(entry.largest_timestamp, batch->max_timestamp());
     size += batch->size();
+    if (batch->attributes().control()) {
+      input_.pending_markers.erase(batch->producer_id());
+    } else if (batch->attributes().transactional() && batch->has_producer() &&
+               batch->producer_epoch() >= ProducerEpoch(0)) {
+      input_.pending_markers[batch->producer_id()] = {batch->producer_epoch(), batch->last_offset()};
+    }
   }
   if (size == 0) return Failure("the batch at offset " + std::to_string(entry.end.value()) + " is damaged");
   out_.resize(first + size);
@@ -162,6 +212,7 @@ BucketResult<Job::Step> WriteRoot::advance() {
     entries.erase(run + 1, run + page_entry_count_);
     return Step::more;
   }
+  std::erase_if(root_->pending_markers, [this](const auto& each) { return each.second.last_offset < root_->start; });
   OTTLA_TRY_DONE(put(root_key(root_->folder, root_->upload), encode_root(*root_)));
   return Step::done;
 }

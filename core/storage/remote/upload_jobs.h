@@ -48,6 +48,35 @@ class InspectFolder final : public BucketJob {
   Offset log_start_{0};
 };
 
+// Finds out whether the source of an attached partition has folders that the attach has not seen. It gets them when it
+// grows, when its tiering is turned off and on, and if it had no folder at the attach.
+class CompareFolders final : public BucketJob {
+ public:
+  static constexpr std::string_view kName = "compare remote folders";
+
+  // `newest` is the highest root of `folder`. Unless `lists_all` is set, the job lists only this partition's folders.
+  CompareFolders(Bucket& bucket, const RemoteFolder& folder, const UploadId& newest, bool lists_all);
+
+  [[nodiscard]] std::string_view name() const override { return kName; }
+
+  [[nodiscard]] bool has_newer_folder() const { return has_newer_folder_; }
+  // The source has at least this many partitions.
+  [[nodiscard]] int32_t partition_count() const { return partition_count_; }
+
+ private:
+  BucketResult<Step> advance() override;
+
+  const RemoteFolder folder_;
+  const UploadId newest_;
+  const bool lists_all_;
+  Cursor folders_cursor_;
+  // The other folders of the partition whose roots have yet to be listed.
+  std::vector<RemoteFolder> others_;
+  Cursor roots_cursor_;
+  bool has_newer_folder_ = false;
+  int32_t partition_count_ = 0;
+};
+
 // Reads batches from a segment, checks each, and divides them into the blocks of one object. It uses only the disk.
 class EncodeObject final : public Job {
  public:
@@ -65,6 +94,8 @@ class EncodeObject final : public Job {
     LeaderEpoch epoch = kNoLeaderEpoch;
     std::vector<AbortedTransaction> aborted{};
     int64_t block_size = 0;
+    // The markers that are pending at `start`.
+    PendingMarkers pending_markers{};
   };
 
   explicit EncodeObject(Input input) : Job(JobPriority::background), input_(std::move(input)) {}
@@ -76,10 +107,13 @@ class EncodeObject final : public Job {
   [[nodiscard]] const std::string& error() const { return error_; }
   [[nodiscard]] const IndexPage& entries() const { return entries_; }
   Bytes take_bytes() { return out_.freeze(); }
+  // Returns the markers that are pending at the object's end.
+  PendingMarkers take_pending_markers() { return std::move(input_.pending_markers); }
 
  private:
   Result<void, std::string> append_batches(IndexEntry& entry);
   Result<void, std::string> read_until(size_t first, size_t size);
+  void mark_aborted();
 
   Input input_;
   BytesBuffer out_;

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
@@ -228,7 +229,10 @@ class Admin(AttributeHints):
             replicationFactor=replication_factor,
             settings=changes_of(settings or {}),
         )
-        return remote_logs_of(attached)
+        logs = remote_logs_of(attached)
+        if troubled := next((log for log in logs if log.problem), None):
+            warnings.warn(f"{troubled.topic}-{troubled.partition}: {troubled.problem}", RuntimeWarning, stacklevel=1)
+        return logs
 
     @blocking
     async def take_over_topic(self, name: TopicOrName, *, timeout: float = 60) -> int:

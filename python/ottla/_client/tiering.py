@@ -24,7 +24,7 @@ class RemoteLog(NamedTuple):
     local_bytes          the size of the records on the leader's disk
     waiting_bytes        about how many of those bytes are not in the bucket yet
     halt_reason          why the partition uploads and deletes nothing, or None
-    problem              why its uploads fail or its leader's part is unknown, or None
+    problem              why its uploads fail, how its source has changed, or why its leader's part is unknown
 
     >>> import tempfile
     >>> with tempfile.TemporaryDirectory() as bucket:
@@ -61,6 +61,7 @@ class RemoteTopic(NamedTuple):
     attached_as   the topics of this cluster that are attached to it
     settings      the settings that an attached topic gets
     problem       why it cannot be read, or None
+    deleted       whether this cluster has deleted it or turned its tiering off, and will empty its folders
 
     >>> import tempfile
     >>> with tempfile.TemporaryDirectory() as bucket:
@@ -80,6 +81,7 @@ class RemoteTopic(NamedTuple):
     attached_as: list[str]
     settings: dict[str, str]
     problem: str | None
+    deleted: bool
 
 
 class _Rows[T: RemoteLog | RemoteTopic](Displayable, list[T]):
@@ -94,12 +96,15 @@ class _Rows[T: RemoteLog | RemoteTopic](Displayable, list[T]):
         if not self:
             return Page(title, [])
         names = [name for name in self[0]._fields if name != "settings"]
+        names = [name for name in names if name != "deleted" or any(getattr(row, name) for row in self)]
         names = [name for name in names if any(getattr(row, name) not in (None, []) for row in self)]
         rows = [[_cell(getattr(row, name)) for name in names] for row in self]
         return Page(title, [Grid([name.replace("_", " ").removesuffix(" offset") for name in names], rows)])
 
 
 def _cell(value: Any) -> Cell:
+    if isinstance(value, bool):
+        return "yes" if value else None
     if value is None or isinstance(value, int):
         return value
     if isinstance(value, datetime.datetime):
@@ -131,6 +136,7 @@ def remote_topics_of(result: Mapping[str, Any]) -> list[RemoteTopic]:
             row["attachedAs"],
             row["settings"],
             row["problem"],
+            row["deleted"],
         )
         for row in result["topics"]
     ]

@@ -32,7 +32,7 @@ struct DescribeRemoteLogsResponse {
     int64_t remote_end = -1;
     int64_t remote_size = 0;
     String halt_reason;
-    // These are set only by the leader.
+    // These are set only by the leader. But any broker gives a changed source as the problem of an attached partition.
     int64_t local_start = -1;
     int64_t log_end = -1;
     int64_t local_size = -1;

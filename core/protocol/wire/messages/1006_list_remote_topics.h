@@ -35,10 +35,15 @@ struct ListRemoteTopicsResponse {
   struct Topic {
     Uuid topic_id;
     String name;
-    String problem;                 // why no root could be read; then there is only the id
-    int64_t largest_timestamp = 0;  // of the partition that was read
-    Array<Uuid> folder_ids;         // by partition; zero if it has no folder
+    // If no root could be read, this says why, and the topic has only its id.
+    String problem;
+    // The timestamp is that of the one partition whose root was read.
+    int64_t largest_timestamp = 0;
+    // The folders are in the order of their partitions. A partition without one has the id zero.
+    Array<Uuid> folder_ids;
     Array<RemoteTopicSetting> settings;
+    // This cluster has deleted the topic or turned its tiering off, and will empty the folders.
+    bool is_deleted = false;
 
     static constexpr auto fields() {
       using M = Topic;
@@ -47,7 +52,8 @@ struct ListRemoteTopicsResponse {
                           field<&M::problem>(),
                           field<&M::largest_timestamp>(),
                           field<&M::folder_ids>(),
-                          field<&M::settings>());
+                          field<&M::settings>(),
+                          field<&M::is_deleted>());
     }
   };
 

@@ -100,7 +100,24 @@ void TieringInvariants::take_record(History& history, const RemoteLogPtr& log) {
   for (const remote::IndexEntry& entry : entries) covered = entry.start == covered ? entry.end : covered;
   if (covered < log->end()) report(history, "the committed root does not lead to " + at_offset(covered));
   check_entries(history, entries);
+  check_pending_markers(history);
   if (history.root->start > Offset(0)) ++counts_["roots with a raised start"];
+}
+
+// The root must list exactly the transactions whose last batch it has, and whose marker it lacks.
+void TieringInvariants::check_pending_markers(const History& history) {
+  const remote::Root& root = *history.root;
+  size_t count = 0;
+  for (const auto& [producer, batches] : history.undecided) {
+    const auto pending = root.pending_markers.find(producer);
+    if (batches.empty()) continue;
+    const auto& [base, is_hidden] = *batches.rbegin();
+    if (pending == root.pending_markers.end() ? base >= root.start : pending->second.commits == is_hidden)
+      return report(history, "the root lacks the outcome of the transaction at " + at_offset(base));
+    count += pending == root.pending_markers.end() ? 0 : 1;
+  }
+  if (count < root.pending_markers.size()) report(history, "the root has a pending marker for a finished transaction");
+  if (count > 0) ++counts_["roots with pending markers"];
 }
 
 BytesView TieringInvariants::read(const History& history, const std::string& key, int64_t position, int64_t length) {

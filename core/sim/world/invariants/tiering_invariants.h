@@ -65,6 +65,7 @@ class TieringInvariants {
  private:
   void take_newest_image();
   void take_record(History& history, const RemoteLogPtr& log);
+  void check_pending_markers(const History& history);
   void check_entries(History& history, const remote::IndexPage& entries);
   void check_block(History& history, const remote::IndexEntry& entry, const remote::Block& block);
   void check_replica(size_t node, History& history);

@@ -60,6 +60,7 @@ constexpr const char* kCommonEvents[] = {
     "blocks committed",
     "pages of pages",
     "roots with a raised start",
+    "roots with pending markers",
     "objects swept",
     "replicas with history only in the bucket",
     "remote reads",

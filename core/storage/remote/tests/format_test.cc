@@ -19,12 +19,13 @@ constexpr std::string_view kGoldenPage =
     "00000008000000000000000c0000000200000000000007d000000000000000500001000000000000000c0000000000000003090000000000"
     "00000000000000000000000000000000000000000068000000000000007200000022";
 constexpr std::string_view kGoldenRoot =
-    "6f74727223322bd700000000002f424141414141414141414141414141414141414141412f372d4341414141414141414141414141414141"
+    "6f747272ebd645f400000000002f424141414141414141414141414141414141414141412f372d4341414141414141414141414141414141"
     "4141414141000000000000000c00000000000000030900000000000000000000000000000000000001000000000000000600000006636c69"
     "636b730000000800000001000000016b000000017600000002000000000000000500000000000000080000000100000000000003e8000000"
     "00000000460000000000000000000c0000000000000003090000000000000000000000000000000000000000000000000000000000000000"
     "000068000000110000000000000008000000000000000c0000000200000000000007d000000000000000500001000000000000000c000000"
-    "000000000309000000000000000000000000000000000000000000000000000068000000000000007200000022";
+    "0000000003090000000000000000000000000000000000000000000000000000680000000000000072000000220000000100000000000000"
+    "2a0002000000000000000701";
 constexpr std::string_view kGoldenBlock =
     "6f747262c06c81fd0000000000450000000000000007000000390000000102ae59b08f00000000000000000000000003e800000000000003"
     "e8ffffffffffffffffffffffffffff000000010e000000010276000000000000000005000000000000000800000001000000000000002a00"
@@ -38,7 +39,10 @@ IndexPage sample_entries() {
           {Offset(8), Offset(12), LeaderEpoch(2), Timestamp::from_ms(2000), 80, 0, true, {kUpload, 0}, 104, 114, 0x22}};
 }
 
-Root sample_root() { return {kFolder, kUpload, 1, Offset(6), {"clicks", 8, {{"k", "v"}}}, sample_entries()}; }
+Root sample_root() {
+  const PendingMarkers markers{{ProducerId(42), {ProducerEpoch(2), Offset(7), true}}};
+  return {kFolder, kUpload, 1, Offset(6), {"clicks", 8, {{"k", "v"}}}, sample_entries(), markers};
+}
 
 Bytes block_of(BytesView batches, IndexEntry& entry, const std::vector<AbortedTransaction>& aborted = {}) {
   BytesBuffer out;
@@ -75,6 +79,14 @@ TEST(RemoteFormat, a_root_has_its_golden_bytes) {
   const Bytes bytes = encode_root(root);
   EXPECT_EQ(hex_encode(bytes), kGoldenRoot);
   EXPECT_EQ(decode_root(kFolder, kUpload, bytes).value(), root);
+}
+
+TEST(RemoteFormat, a_root_is_refused_if_no_take_over_could_write_its_pending_markers) {
+  for (const auto& [producer, epoch, last] : {std::array{-1, 0, 7}, {1, -1, 7}, {1, 0, 5}, {1, 0, 12}}) {
+    Root root = sample_root();
+    root.pending_markers = {{ProducerId(producer), {ProducerEpoch(static_cast<int16_t>(epoch)), Offset(last)}}};
+    EXPECT_FALSE(decode_root(kFolder, kUpload, encode_root(root)).ok()) << producer << " " << epoch << " " << last;
+  }
 }
 
 TEST(RemoteFormat, a_block_has_its_golden_bytes_and_only_the_aborted_transactions_that_overlap_it) {

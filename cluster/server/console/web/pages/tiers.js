@@ -43,7 +43,7 @@ export function tierCard(logs, first, count) {
       notice(
         "bad",
         format.sentence(`partition ${halted.partition} is halted: ${halted.haltReason}`),
-        prose("It serves clients, but uploads and deletes nothing. `ottla cluster` says what to do."),
+        prose("It takes writes, but uploads and deletes nothing. `ottla cluster` says what to do."),
       ),
     failing && notice("warn", format.sentence(`partition ${failing.partition}: ${failing.problem}`)),
     card(
