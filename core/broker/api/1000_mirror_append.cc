@@ -203,11 +203,12 @@ class MirrorOperation {
       OTTLA_TRY(log_start, replica.delete_records(std::min(Offset(partition.log_start), replica.high_watermark())));
     }
     const bool needs_confirmation = partition.log_start >= 0 || partition.aborts_transactions;
-    const LeadershipProbe probe{.log = replica.number(),
-                                .epoch = replica.leader_epoch(),
-                                .number = needs_confirmation ? replica.request_leadership_check() : 0,
-                                .log_start = needs_confirmation ? log_start : Offset(),
-                                .committed_end = replica.log_end()};
+    LeadershipProbe probe{.log = replica.number(),
+                          .epoch = replica.leader_epoch(),
+                          .number = needs_confirmation ? replica.request_leadership_check() : 0,
+                          .log_start = needs_confirmation ? log_start : Offset(),
+                          .committed_end = replica.log_end(),
+                          .awaits_log_start = replica.log_start() < log_start};
     if (probe.is_confirmed(replica)) return {};
     probes_.push_back(probe);
     waiting_.push_back(&result);

@@ -72,7 +72,11 @@ class RecordDeletion : public PartitionSteps<Request, Response> {
       const uint64_t probe_number = depends ? access.replica->request_leadership_check() : 0;
       const Offset log_start(result.low_watermark);
       if (!depends || (probe_number == 0 && access.replica->durable_log_start() >= log_start)) continue;
-      probes_.push_back({access.number, access.replica->leader_epoch(), probe_number, log_start});
+      probes_.push_back({.log = access.number,
+                         .epoch = access.replica->leader_epoch(),
+                         .number = probe_number,
+                         .log_start = log_start,
+                         .awaits_log_start = access.replica->log_start() < log_start});
       unconfirmed_.push_back(&result);
     }
     return 1 + 3 * run.size();

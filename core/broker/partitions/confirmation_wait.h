@@ -29,8 +29,12 @@ struct LeadershipProbe {
   Offset log_start{};
   // The probe is not confirmed until the high watermark reaches this offset.
   Offset committed_end{};
+  // The controller had yet to commit `log_start`, so the followers learn it only with a later check.
+  bool awaits_log_start = false;
 
-  [[nodiscard]] bool is_confirmed(const Replica& replica) const {
+  [[nodiscard]] bool is_confirmed(const Replica& replica) {
+    if (replica.log_start() >= log_start && std::exchange(awaits_log_start, false))
+      number = std::max(number, replica.log_start_check());
     return replica.has_confirmed(number) && replica.durable_log_start() >= log_start &&
            replica.high_watermark() >= committed_end;
   }
@@ -61,7 +65,7 @@ class DelayedLeadershipCheck final : public DelayedOperation {
   [[nodiscard]] bool is_read_only() const override { return is_read_only_; }
 
  private:
-  [[nodiscard]] LeadershipStatus outcome_of(const LeadershipProbe& probe) const {
+  [[nodiscard]] LeadershipStatus outcome_of(LeadershipProbe& probe) const {
     const Replica* replica = replicas_.find(probe.log);
     if (replica == nullptr || !replica->is_leader() || replica->leader_epoch() != probe.epoch)
       return LeadershipStatus::lost;
@@ -69,7 +73,7 @@ class DelayedLeadershipCheck final : public DelayedOperation {
   }
 
   ReplicaManager& replicas_;
-  const std::vector<LeadershipProbe> probes_;
+  std::vector<LeadershipProbe> probes_;
   std::vector<LeadershipStatus> outcomes_;
   const bool is_read_only_;
   Respond respond_;

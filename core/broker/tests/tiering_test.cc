@@ -7,6 +7,7 @@
 #include "core/protocol/wire/messages/1007_attach_remote_topic.h"
 #include "core/protocol/wire/messages/1008_take_over_remote_topic.h"
 #include "core/protocol/wire/messages/21_delete_records.h"
+#include "core/replication/replica/replica.h"
 #include "core/sim/sim_bucket.h"
 
 namespace ottla::tiering_test {
@@ -216,6 +217,23 @@ TEST_F(TieredTopic, confirms_a_deletion_when_the_record_has_it_and_needs_no_buck
   bucket.faults().outage.reset();
   host.work();
   EXPECT_EQ(data_object_count(), 0U);
+}
+
+// The record's log start ends with the tiering.
+TEST_F(TieredTopic, confirms_a_deletion_only_when_the_local_start_is_durable_too) {
+  TieredHost host(bucket, {{"ottla.remote.upload.ms", "3600000"}});
+  host.create();
+  ASSERT_EQ(host.produce(host.wall().ms()), 0);
+  host.work();
+  host.jobs_run = false;
+  const ConnectionId admin = host.send_deletion(1);
+  for (int turn = 0; turn < 100 && !host.has_response(admin); ++turn) {
+    host.run_jobs();
+    host.turn();
+  }
+  ASSERT_EQ(host.deletion_result(admin).low_watermark, 1);
+  const Replica* replica = host.broker().replica(*host.broker().image()->find_topic("t"), PartitionIndex(0));
+  EXPECT_EQ(replica->log().durability.durable_log_start(), Offset(1));
 }
 
 TEST_F(TieredTopic, expires_although_nobody_uses_it) {

@@ -186,6 +186,8 @@ void Replica::apply_image(const PartitionImage& image, const TopicSettings& sett
   const bool is_new_epoch = image.leader_epoch > leader_epoch_ || image.leader != leader_;
   if (is_new_epoch) epoch_begun_ = false;
   if (is_new_epoch || !settings.log->tiering.has_value()) wanted_log_start_ = Offset(0);
+  if (is_new_epoch) log_start_check_ = 0;
+  const bool is_deleting = remote != nullptr && wanted_log_start_ > log_start() && remote->start > log_start();
   remote_ = std::move(remote);
   is_leader_uncertain_ = context_.is_leader_uncertain(image);
   last_unclean_epoch_ = image.last_unclean_epoch;
@@ -203,6 +205,7 @@ void Replica::apply_image(const PartitionImage& image, const TopicSettings& sett
   advance_high_watermark();
   begin_epoch();
   follow_remote_start();
+  if (is_deleting) log_start_check_ = request_leadership_check();
 }
 
 void Replica::on_log_notice(std::optional<JobId> job) {

@@ -165,12 +165,15 @@ class Replica {
   // Raises the log start to `offset` for DeleteRecords; -1 means the high watermark, which is also the limit. Fails
   // with not_ready while the high watermark is not known. An offset below the log start changes nothing. Returns the
   // new log start, which counts once durable_log_start() has reached it. A tiered partition's log start rises only when
-  // the controller has committed it.
+  // the controller has committed it. The local start has to follow, because turning tiering off makes that the log start.
   LogResult<Offset> delete_records(Offset offset);
   [[nodiscard]] Offset wanted_log_start() const { return std::max(log_start(), wanted_log_start_); }
   [[nodiscard]] Offset durable_log_start() const {
-    return remote_ != nullptr ? remote_->start : log_.durability.durable_log_start();
+    const Offset local = log_.durability.durable_log_start();
+    return remote_ != nullptr ? std::min(remote_->start, local) : local;
   }
+  // Returns the leadership check that has taken the latest committed log start to the followers.
+  [[nodiscard]] uint64_t log_start_check() const { return log_start_check_; }
 
   [[nodiscard]] bool is_tiered() const { return log_.settings().tiering.has_value(); }
   // The pointer is null unless the partition is tiered, and a leader has committed its first record.
@@ -268,6 +271,7 @@ class Replica {
   RemoteLogPtr remote_;
   // The leader of a tiered partition has been asked in this epoch to raise the log start to this offset.
   Offset wanted_log_start_{0};
+  uint64_t log_start_check_ = 0;
 };
 
 }  // namespace ottla
