@@ -83,6 +83,7 @@ void RemoteRound::run(std::unique_ptr<J> job, void (RemoteRound::*then)(J&), siz
 void RemoteRound::end(Outcome outcome) {
   lifetime_.reset();
   root_.reset();
+  common_batch_.reset();
   job_count_ = 0;
   outcome_ = std::move(outcome);
   on_ended_();
@@ -201,23 +202,33 @@ void RemoteRound::compare_logs(const Replica& replica) {
 }
 
 void RemoteRound::on_block_loaded(remote::LoadBlocks& job) {
+  const std::vector<remote::Block> blocks = job.take_blocks();
+  BytesView batches = blocks.front().batches;
+  while (BatchView::first_of(batches)->next_offset() < foreign_.start)
+    batches = batches.from(BatchView::first_of(batches)->size());
+  std::ranges::copy(batches.first(batch_format::kHeaderSize), common_batch_.emplace().begin());
+  compare_last_batch();
+}
+
+void RemoteRound::compare_last_batch() {
   Replica* replica = leader();
   if (replica == nullptr) return;
   const Offset last = foreign_.start - 1;
   if (last < replica->local_start()) return end({.is_outdated = true});
-  const ReadRequest request{.offset = last, .end = replica->log_end(), .size_max = 1};
+  if (cold_offset_.has_value() && context_.cold_reads.pending(log_, last)) return;
+  const ReadRequest request{.offset = last,
+                            .end = replica->log_end(),
+                            .size_max = 1,
+                            .may_block = std::exchange(cold_offset_, std::nullopt).has_value()};
   const auto read = replica->log().reader.read(request);
-  if (read.ok() && read->needs_cold_read) context_.cold_reads.start(replica->log(), request);
+  if (read.ok() && read->needs_cold_read) return (void)await_cold_read(replica->log(), request);
   BatchHeader own{};
   if (!read.ok() || read->records.size == 0 || !read_exactly(*read->records.file, read->records.position, own).ok())
-    return end({.error = "the batch at offset " + std::to_string(last.value()) + " has yet to be read from the disk"});
-  const std::vector<remote::Block> blocks = job.take_blocks();
-  BytesView batches = blocks.front().batches;
-  while (BatchView::first_of(batches)->last_offset() < last)
-    batches = batches.from(BatchView::first_of(batches)->size());
+    return end({.error = "the batch at offset " + std::to_string(last.value()) + " cannot be read from the disk"});
+  const BatchHeader common = *std::exchange(common_batch_, std::nullopt);
   // The gap that an earlier attempt has written contradicts nothing.
-  const bool is_gap = BatchView::first_of(batches)->leader_epoch() == kNoLeaderEpoch;
-  if (!is_gap && batches.first(own.size()) != BytesView(own)) {
+  const bool is_gap = LeaderEpoch(load_be<int32_t>(common.data() + batch_format::kLeaderEpoch)) == kNoLeaderEpoch;
+  if (!is_gap && common != own) {
     foreign_.start = replica->local_start();
   } else if (foreign_.start == foreign_.end) {
     foreign_ = record_->foreign;
@@ -270,6 +281,7 @@ void RemoteRound::begin_root(const remote::RootPtr& base, Offset from, Offset en
 // --- The upload
 
 void RemoteRound::continue_upload() {
+  if (common_batch_.has_value()) return compare_last_batch();
   if (!root_.has_value() || is_encoding_) return;
   Replica* replica = leader();
   if (replica == nullptr) return;

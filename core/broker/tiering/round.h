@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/broker/tiering/tiering_context.h"
+#include "core/storage/log/log_types.h"
 #include "core/storage/remote/upload_jobs.h"
 
 namespace ottla {
@@ -35,7 +36,7 @@ class RemoteRound {
               std::function<void()> on_ended);
   ~RemoteRound() { context_.rounds.erase(log_); }
 
-  // Continues an upload that has waited for the disk, for memory or for the rate limit.
+  // Continues a round that has waited for the disk, for memory or for the rate limit.
   void continue_upload();
 
   [[nodiscard]] std::optional<Outcome>& outcome() { return outcome_; }
@@ -57,6 +58,7 @@ class RemoteRound {
   void confirm_leadership();
   void compare_logs(const Replica& replica);
   void on_block_loaded(remote::LoadBlocks& job);
+  void compare_last_batch();
   void take_over(const Replica& replica);
   void encode(remote::EncodeObject::Input input);
   void begin_root(const remote::RootPtr& base, Offset from, Offset end, int64_t version);
@@ -85,6 +87,8 @@ class RemoteRound {
   remote::RootPtr newest_;
   Offset newest_start_{0};
   RemoteRange foreign_;
+  // The round waits until it can compare this batch of the bucket with the local one.
+  std::optional<BatchHeader> common_batch_;
 
   // The root that is being built, from the inspection until the last object is put.
   std::optional<remote::Root> root_;
