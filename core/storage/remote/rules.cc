@@ -110,8 +110,9 @@ std::optional<std::string> find_foreign_change(const RemoteLog& log, std::span<c
   if (log.version() >= kTakeOverVersionStep && log.has_records())
     return "the offsets from " + number(log.end().value()) + " to " + number(local_start.value() - 1) +
            " are neither in the bucket nor on the leader's disk";
+  // A local start that has risen on the bucket's word lies at or below the end of a root (rule 2).
   for (const UploadId& root : roots) {
-    if (root.end <= log.upload_offset()) continue;
+    if (root.end < local_start) continue;
     return "the offsets from " + number(log.upload_offset().value()) + " to " + number(local_start.value() - 1) +
            " are not on the leader's disk, and only a root that this cluster has not committed leads to them";
   }

@@ -97,5 +97,11 @@ TEST(RemoteRules, a_leaders_log_is_copied_only_if_the_bucket_contradicts_it) {
   EXPECT_EQ(verdict(0, 25, 4), LogVerdict::copy_and_restart);
 }
 
+TEST(RemoteRules, a_gap_halts_only_if_a_root_covers_all_of_it) {
+  const UploadId failed{Offset(20), 1, {}};
+  EXPECT_TRUE(find_foreign_change(RemoteLog(), {&failed, 1}, Offset(20)).has_value());
+  EXPECT_FALSE(find_foreign_change(RemoteLog(), {&failed, 1}, Offset(21)).has_value());
+}
+
 }  // namespace
 }  // namespace ottla::remote::rules_test
