@@ -44,6 +44,9 @@ OTTLA_EXEMPTION(retry_of_uploaded_tail,
                 "A retry is stored again, if a power cut has taken its first copy from the log of a `replicated` "
                 "partition, but not from the bucket",
                 "The topic has chosen not to wait for syncs, and the state of its producers was lost with the tail")
+OTTLA_EXEMPTION(halt_for_failed_upload,
+                "A newly tiered partition halts until a take-over, if a failed upload has records that its next leader had deleted",
+                "The bucket then looks as it does after a rollback of the metadata, and may have the only copy of those records")
 OTTLA_EXEMPTION(put_after_deletion, "The folder of a deleted partition keeps an object whose PUT arrived after it was emptied",
                 "No request can be taken back. The runs wait seconds before they empty a folder, and a cluster a day")
 

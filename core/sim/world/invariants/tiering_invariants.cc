@@ -80,7 +80,8 @@ void TieringInvariants::take_record(History& history, const RemoteLogPtr& log) {
   // One round may have listed the roots before the take-over.
   if (history.taken_over_at.has_value() && log->version() > *history.taken_over_at + 1)
     report(history, "it keeps uploading to a folder that another cluster has taken over");
-  if (log->is_halted() && !history.taken_over_at.has_value())
+  if (log->is_halted() && !history.taken_over_at.has_value() &&
+      !(history.gap_end > log->upload_offset() && invariants_.exempt(Exemption::halt_for_failed_upload)))
     report(history, "it is halted, though nobody has changed its folder: " + log->halt_reason);
   if (log->state == RemoteLogState::emptying)
     history.emptying_since = std::min(history.emptying_since, world_.clock().now());
@@ -215,6 +216,12 @@ void TieringInvariants::check_replica(size_t node, History& history) {
   }
   if (!replica->ready()) return;
   const Offset start = replica->local_start();
+  // A power cut takes the unsynced records below the local start without a trace. So does a restart within one turn.
+  const Offset synced_end = replica->log().durability.synced_end();
+  const Offset synced_before = std::exchange(history.synced_ends.try_emplace(id, synced_end).first->second, synced_end);
+  if (start > synced_end || (replica->is_leader() && start > synced_before))
+    invariants_.restored_from_bucket(history.name, std::min(start, log.upload_offset()));
+  if (start > log.upload_offset()) history.gap_end = std::max(history.gap_end, start);
   if (start > log.upload_offset() &&
       !(switched_.contains(history.name.topic) && invariants_.may_start_at(history.name, start))) {
     report(history, SimTrace::name(id) + " has deleted the records below " + at_offset(start) +

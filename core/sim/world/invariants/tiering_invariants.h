@@ -39,7 +39,10 @@ class TieringInvariants {
     std::map<ProducerId, std::map<Offset, bool>> undecided{};
     // Another cluster has taken the folder over when the record had this version, and this one has not resumed since.
     std::optional<int64_t> taken_over_at{};
+    // A replica has had this local start above the upload offset, from before the topic was tiered.
+    Offset gap_end{0};
     std::map<BrokerId, Instant> halted_since{};
+    std::map<BrokerId, Offset> synced_ends{};
     Instant last_put{};
     Instant emptying_since = Instant::never();
   };

@@ -247,6 +247,8 @@ PartitionContents read_all(World& world, SimClient& client, Invariants& invarian
 PartitionContents fetch_all(World& world, SimClient& client, const TopicPartition& partition, Duration at_most,
                             bool read_committed, const std::function<void(const CompletedFetch&)>& read) {
   PartitionContents whole;
+  // A timeout counts from the client's last tick, and this client may have been idle for longer.
+  client.client().update_time(world.clock().now());
   ClientAdmin& admin = client.client().admin();
   std::optional<OffsetOutcome> first;
   std::optional<OffsetOutcome> last;

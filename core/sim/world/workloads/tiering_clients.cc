@@ -34,7 +34,10 @@ Offset HistoryProbe::local_start(BrokerId node, const History& history) {
   SimMachine& machine = world_.machine_of(node);
   const TopicImage& topic = *monitor_.newest_image()->find_topic(history.name.topic);
   const Replica* replica = machine.ready() ? machine.broker().replica(topic, history.name.partition) : nullptr;
-  return replica != nullptr && replica->ready() ? replica->local_start() : Offset(0);
+  if (replica == nullptr || !replica->ready()) return Offset(0);
+  // A deposed leader that does not know this remote log has really deleted the records below its local start.
+  const bool knows_folder = replica->remote() != nullptr && replica->remote()->folder == history.log->folder;
+  return knows_folder || !replica->is_leader() ? replica->local_start() : Offset(0);
 }
 
 void HistoryProbe::fetch(const History& history) {
