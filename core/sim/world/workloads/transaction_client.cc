@@ -32,11 +32,18 @@ void TransactionClient::crash() {
   if (transaction_) transactions_.abandoned(*transaction_);
   transaction_.reset();
   ending_ = false;
+  has_unanswered_init_ |= !producer_->is_ready() && producer_->fatal_error() == ErrorCode::none;
   client_.client().remove(*producer_);
   start();
 }
 
+bool TransactionClient::is_fenced_by_predecessor(ErrorCode error) {
+  return (error == ErrorCode::producer_fenced || error == ErrorCode::invalid_producer_epoch) && has_unanswered_init_ &&
+         invariants_.exempt(Exemption::fenced_by_predecessor);
+}
+
 void TransactionClient::act() {
+  if (is_fenced_by_predecessor(producer_->fatal_error())) return crash();
   if (producer_->fatal_error() != ErrorCode::none) {
     return invariants_.report_violation("a client that made no mistake cannot write in transactions any more: " +
                                         std::string(error_name(producer_->fatal_error())));
@@ -82,7 +89,10 @@ void TransactionClient::ended(bool commit, ErrorCode error) {
 
 void TransactionClient::poll() {
   producer_->take_deliveries(deliveries_);
-  for (const Delivery& delivery : deliveries_) invariants_.delivered(delivery);
+  for (Delivery& delivery : deliveries_) {
+    if (is_fenced_by_predecessor(delivery.error)) delivery.error = ErrorCode::producer_fenced;
+    invariants_.delivered(delivery);
+  }
 }
 
 }  // namespace ottla::sim

@@ -22,6 +22,7 @@ class TransactionClient {
   [[nodiscard]] bool idle() const { return quiescing_ && !transaction_; }
 
  private:
+  bool is_fenced_by_predecessor(ErrorCode error);
   void act();
   void poll();
   void start();
@@ -39,6 +40,8 @@ class TransactionClient {
   Producer* producer_ = nullptr;
   std::vector<Delivery> deliveries_;
   std::optional<TransactionNumber> transaction_;
+  // A process has crashed while it waited for InitProducerId, which may still arrive.
+  bool has_unanswered_init_ = false;
   bool ending_ = false;
   bool quiescing_ = false;
   uint64_t operations_ = 0;
