@@ -376,8 +376,10 @@ def test_bad_settings_are_named_and_delete_nothing(confluent, tmp_path, monkeypa
             node.settings["ottla.remote.url"] = url or SETTINGS["ottla.remote.url"]
             node.start(environment=variables)
             write_large(confluent, node.address, 0, range(count, count := count + 1))
-            of_uploads = problem if "halted" in problem else f"cannot update the bucket [^!]*{problem}"
-            await_problems(node, of_uploads, "cannot read partition t-0 from the bucket")
+            if "halted" in problem:
+                await_problems(node, f"{problem}[^!]*consumers cannot read its history")
+            else:
+                await_problems(node, f"cannot update the bucket [^!]*{problem}", "cannot read partition t-0 from the")
             assert tiers(node)[0]["localStartOffset"] == RECORD_COUNT and objects() == before
             commands = ["cluster --all", "cluster --json", "tier describe", "tier list", "config show node 1 --all"]
             for done in (node.run(*command.split()) for command in commands):
