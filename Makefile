@@ -10,6 +10,8 @@ EXTRAS ?= $(if $(filter notebooks,$(MAKECMDGOALS)),notebooks,sql)
 PYTHONS ?= python3
 PROCESSORS ?= x86_64
 PORT ?= 8000
+# The oldest commit from which a cluster must be able to upgrade.
+FROM ?= eb86f598
 
 OTTLA = build/release/bin/ottla
 PYTHON = build/python-env/bin/python
@@ -57,7 +59,7 @@ help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ { printf "\n%s\n", substr($$0, 5) } /^[a-z].*## / { printf "  %-19s %s\n", $$1, $$2 }' Makefile
 
 ##@ Test and check
-.PHONY: test test-thorough test-ci test-all test-connectors test-playground test-kafka test-safety asan tsan debug format lint
+.PHONY: test test-thorough test-ci test-all test-connectors test-playground test-kafka test-safety test-upgrade asan tsan debug format lint
 
 test: test-env ## Check a checkout: tests of every module and binding, and librdkafka as a foreign client
 	@.ci/build test smoke_tests
@@ -91,6 +93,10 @@ test-safety: ## Run the long simulations and model checks with fresh seeds; SEED
 	@.ci/build test
 	@export OTTLA_FIRST_SEED=$(or $(SEED),$$(date +%s)0000); echo "SEED=$$OTTLA_FIRST_SEED"; \
 	  ctest --preset test-all -L long --verbose -j "$$(getconf _NPROCESSORS_ONLN)"
+
+test-upgrade: test-env java-clients ## Upgrade a cluster of an older commit under load, roll back, and finalize; FROM=commit picks it
+	@.ci/setup connectors
+	@older=$$(.ci/older '$(FROM)') && $(subst python-env,connectors-env,$(STRESS)) --against "$$older" $(BROKER)/upgrade/rolling_upgrade.py
 
 asan: ## Run tests under the address and undefined behaviour sanitizers
 	@.ci/setup build python test java clang all-clients

@@ -74,7 +74,7 @@ def pytest_addoption(parser):
     add("--update", action="store_true", help="rewrite the generated pages, notebooks and golden files that differ")
     add("--nodes", type=int, default=1, help="the number of nodes that the foreign clients speak to")
     add("--secure", action="store_true", help="run the foreign clients over SASL_SSL, against one node")
-    add("--against", metavar="PROGRAM", help="another build of ottla, with which benchmarks compare this one")
+    add("--against", metavar="PROGRAM", help="another build of ottla, for benchmarks and for the upgrade")
 
 
 def pytest_configure(config):

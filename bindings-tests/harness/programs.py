@@ -1,5 +1,6 @@
 """Java programs that run beside a test, which may kill and restart them."""
 
+import os
 import signal
 import subprocess
 
@@ -12,15 +13,17 @@ LONGEST_SECONDS = 120  # a JVM starts slowly on a busy machine
 class Program:
     """A Java program. Its warnings go to `log`, and so does everything that `verbose` classes log."""
 
-    def __init__(self, log, main, *arguments, classpath=(), verbose=(), jvm=fetched.SHORT_LIVED_JVM):
-        self.log = log
+    def __init__(self, log, main, *arguments, classpath=(), verbose=(), jvm=fetched.SHORT_LIVED_JVM, credentials=None):
+        self.log, self.environment = log, os.environ | (credentials.environment() if credentials else {})
         logging = {"defaultLogLevel": "warn", **{f"log.{name}": "info" for name in verbose}}
         self.command = [*fetched.java(main, *classpath, logging=logging, jvm=jvm), *map(str, arguments)]
         self.start()
 
     def start(self):
         with open(self.log, "a") as log:
-            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                self.command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=self.environment
+            )
 
     def output(self):
         return self.log.read_text(errors="replace")

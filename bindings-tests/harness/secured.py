@@ -26,6 +26,16 @@ class Credentials:
         """The credentials as a driver takes them."""
         return {f"SASL_{name.upper()}": str(value) for name, value in vars(self).items()}
 
+    def librdkafka_settings(self):
+        """The credentials of a user with a password."""
+        return {
+            "security.protocol": "SASL_SSL",
+            "ssl.ca.location": str(self.trust),
+            "sasl.mechanism": self.mechanism,
+            "sasl.username": self.user,
+            "sasl.password": self.secret,
+        }
+
     def settings(self):
         """The credentials as our own program takes them."""
         jaas = (

@@ -19,9 +19,9 @@ from harness.machines import machines
 from harness.node import Node
 from harness.programs import Program
 from harness.protocol import Connection
+from harness.routine_application import Application
 from harness.waiting import eventually
 from harness.writers import TIMEOUT_SECONDS
-from routine_application import Application
 
 BURST_BYTES = 12_000_000
 LINK_MBITS = itertools.cycle((8, 20))

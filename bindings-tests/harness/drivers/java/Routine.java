@@ -67,14 +67,15 @@ public class Routine {
     }
 
     static KafkaProducer<String, String> producer(Map<String, Object> own) {
-        Map<String, Object> settings = new HashMap<>(own);
-        settings.put("bootstrap.servers", address);
+        Map<String, Object> settings = Servers.withDefaults(address);
+        settings.putAll(own);
         return new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
     }
 
     static KafkaConsumer<String, String> consumer(String topic, boolean commitsItself) {
-        Map<String, Object> settings = Map.of("bootstrap.servers", address, "group.id", topic, "auto.offset.reset", "earliest",
-                "isolation.level", "read_committed", "enable.auto.commit", commitsItself);
+        Map<String, Object> settings = Servers.withDefaults(address);
+        settings.putAll(Map.of("group.id", topic, "auto.offset.reset", "earliest", "isolation.level", "read_committed",
+                "enable.auto.commit", commitsItself));
         var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(topic));
         return consumer;
@@ -152,7 +153,7 @@ public class Routine {
     }
 
     static void administer() throws Exception {
-        try (Admin admin = Admin.create(Map.of("bootstrap.servers", address))) {
+        try (Admin admin = Admin.create(Servers.withDefaults(address))) {
             for (int round = 0; !stopsWriting; ++round, Thread.sleep(200)) {
                 String name = "java-" + round;
                 var topic = new ConfigResource(ConfigResource.Type.TOPIC, name);

@@ -22,7 +22,13 @@ public class Servers {
     }
 
     static Map<String, Object> at(String address) {
-        Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", address, "reconnect.backoff.max.ms", 200));
+        Map<String, Object> settings = withDefaults(address);
+        settings.put("reconnect.backoff.max.ms", 200);
+        return settings;
+    }
+
+    static Map<String, Object> withDefaults(String address) {
+        Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", address));
         if (MECHANISM == null) {
             return settings;
         }

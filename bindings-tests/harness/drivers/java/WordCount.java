@@ -19,14 +19,13 @@ public class WordCount {
     static Properties settings(String address, String state, String[] more) {
         Properties settings = new Properties();
         settings.put(StreamsConfig.APPLICATION_ID_CONFIG, "word-count");
-        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, address);
+        settings.putAll(Servers.at(address));
         settings.put(StreamsConfig.STATE_DIR_CONFIG, state);
         settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
         settings.put(StreamsConfig.DEFAULT_KEY_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
         settings.put("repartition.purge.interval.ms", 500);
-        settings.put("reconnect.backoff.max.ms", 200);
         settings.put(StreamsConfig.consumerPrefix("auto.offset.reset"), "earliest");
         for (String setting : more) settings.put(setting.split("=")[0], setting.split("=")[1]);
         return settings;

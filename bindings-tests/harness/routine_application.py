@@ -29,8 +29,9 @@ RETRIABLE = {
 
 
 class Application:
-    def __init__(self, confluent, address):
+    def __init__(self, confluent, address, credentials=None):
         self.confluent, self.settings = confluent, {"bootstrap.servers": address, "log_level": 0}
+        self.settings |= credentials.librdkafka_settings() if credentials else {}
         self.stops_writing, self.stops_reading = threading.Event(), threading.Event()
         self.sent, self.received, self.counts = 0, set(), collections.Counter()
         self.admin = confluent.admin.AdminClient(self.settings)
