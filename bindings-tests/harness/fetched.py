@@ -84,6 +84,10 @@ def make_old_broker(to):
     copy_jars("Kafka 3.9", "broker-3.9.xml", to)
 
 
+def make_newest_broker(to):
+    copy_jars("the newest Kafka", "newest-broker.xml", to)
+
+
 def make_kafka_tests(to):
     copy_jars("Kafka's tests", SOURCES / OF_SHIM / "pom.xml", to)
 
@@ -283,6 +287,7 @@ GROUPS = {
     "tools": Group(JARS, ("java", "mvn"), ("../pom.xml",), make_tools),
     "class_archive": Group(CLASS_ARCHIVE.parent, ("java", "mvn"), (), make_class_archive, times_of_jvm_and_jars),
     "old_broker": Group(BUILD / "kafka-3.9", ("java", "mvn"), ("../broker-3.9.xml",), make_old_broker),
+    "newest_broker": Group(BUILD / "kafka-newest", ("java", "mvn"), ("../newest-broker.xml",), make_newest_broker),
     "kafka_tests": Group(BUILD / "kafka-tests", ("java", "mvn"), (f"{OF_SHIM}/pom.xml",), make_kafka_tests),
     "shim": Group(
         CLIENTS / "shim", ("javac", "mvn", "openssl"), (f"{OF_SHIM}/pom.xml", f"{OF_SHIM}/*.java"), make_shim
@@ -373,6 +378,9 @@ def java(program, *classpath, logging=None, jvm=SHORT_LIVED_JVM):
     return ["java", *options, "-cp", ":".join([f"{JARS}/*", *map(str, classpath)]), program]
 
 
+SELDOM_USED = ("flink", "keycloak", "debezium", "newest_broker")
+
+
 def get_each(names):
     for name in names:
         try:
@@ -385,7 +393,7 @@ def main():
     """Fetches from several registries at once. The groups of Java take turns, since they share Maven's repository."""
     names = sys.argv[1:]
     if "all" in names:
-        names = [name for name in GROUPS if name not in ("flink", "keycloak", "debezium")]  # large, and seldom used
+        names = [name for name in GROUPS if name not in SELDOM_USED]
     of_java = [name for name in names if {"mvn", "javac"} & set(GROUPS[name].needs)]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         list(pool.map(get_each, [of_java, *([name] for name in names if name not in of_java)]))

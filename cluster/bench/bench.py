@@ -76,9 +76,10 @@ class Bench:
             raise peers.BenchError(f"{path} is of another suite or machine; remove it, or write to another directory")
         return results
 
-    def fetch_kafka(self):
+    def fetch_kafka(self, group="newest_broker"):
+        """MirrorMaker and Kafka's store for tests come with the release of the group "tools"."""
         try:
-            return peers.fetched.get("tools")
+            return peers.fetched.get(group)
         except peers.fetched.Missing as missing:
             self.note(f"Apache Kafka and its tools are skipped: {missing}.")
 

@@ -21,7 +21,7 @@ INTERNAL_TOPICS = "checkpoints.topic heartbeats.topic offset-syncs.topic config.
 
 
 def run(bench):
-    bench.jars = bench.fetch_kafka() if any(map(bench.only.search, ("cpu", "latency"))) else None
+    bench.jars = bench.fetch_kafka("tools") if any(map(bench.only.search, ("cpu", "latency"))) else None
     if bench.jars:
         with peers.Kafka(bench.jars, "Apache Kafka", bench.folder / "kafka", 1) as kafka:
             for scenario in (cpu, latency):

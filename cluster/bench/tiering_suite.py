@@ -89,7 +89,7 @@ class TieredKafka(peers.Kafka):
 
 def start_kafka(bench, stack):
     """Returns a list, which is empty if Kafka cannot be fetched."""
-    bench.jars = bench.fetch_kafka()
+    bench.jars = bench.fetch_kafka("tools")
     if not bench.jars:
         return []
     (jar,) = peers.fetched.get("kafka_tests").glob("kafka-storage-[0-9]*-test.jar")

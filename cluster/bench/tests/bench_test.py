@@ -55,7 +55,7 @@ def test_two_builds_are_compared_in_every_scenario(tmp_path):
 @pytest.mark.long
 def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
     try:
-        peers.fetched.get("tools", again=False)
+        peers.fetched.get("newest_broker")
     except peers.fetched.Missing as missing:
         pytest.skip(str(missing))
     committed = json.loads((COMMITTED / "results.json").read_text())["scenarios"]
