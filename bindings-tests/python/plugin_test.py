@@ -54,6 +54,16 @@ def test_a_group_takes_no_offsets_into_the_next_test(run):
     """)
 
 
+def test_pytest_rewrites_the_assertions_of_the_tests_but_not_those_of_the_package(pytester):
+    pytester.makepyfile("""
+    import ottla.cluster
+
+    def test_it():
+        assert "@pytest_ar" in globals() and "@pytest_ar" not in vars(ottla.cluster)
+    """)
+    pytester.runpytest_subprocess("-p", "no:cacheprovider").assert_outcomes(passed=1)
+
+
 def test_each_test_gets_its_own_topic(run):
     run("""
     topics = set()

@@ -14,6 +14,7 @@ This module exports all public names except those in `ottla.aio`, the asyncio cl
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 from typing import Any as _Any
 
+import ottla._common.plain_imports as _plain_imports  # noqa: F401
 from ottla._client.admin import Admin
 from ottla._client.arrow import RecordBatch, Records
 from ottla._client.consumer import Consumer

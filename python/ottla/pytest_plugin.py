@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import re
-import secrets
 from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -178,7 +178,7 @@ def ottla_topic(request: pytest.FixtureRequest, ottla_cluster: Cluster) -> Itera
     if mark is not None and mark.args:
         raise pytest.UsageError("the ottla_topic mark takes keyword arguments only: partitions=3")
     prefix = re.sub(r"[^a-zA-Z0-9._-]+", "-", request.node.name).strip("-")[:NAME_MAX]
-    name = f"{prefix}-{secrets.token_hex(4)}"
+    name = f"{prefix}-{os.urandom(4).hex()}"
     ottla_cluster.create_topic(name, **(mark.kwargs if mark else {}))
     checkpoint = Checkpoint(ottla_cluster)
     yield name

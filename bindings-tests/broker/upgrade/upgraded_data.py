@@ -1,4 +1,4 @@
-"""Data of every kind for rolling_upgrade.py. Each kind takes a `step()` after every restart, and has a final `check()`."""
+"""Data of every kind for rolling_upgrade.py. Each takes a `step()` after every restart, and a final `check()`."""
 
 import collections
 import contextlib
