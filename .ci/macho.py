@@ -21,8 +21,8 @@ LIBRARY = "@rpath/libottla.0.dylib"
 FUNCTIONS = set(re.findall(r"^ +(ottla_\w+);", (ROOT / "capi/ottla.map").read_text(), re.M))
 # A file -> what it exports, the libraries that it loads, and where it looks for them.
 FILES = {
-    "ottla/bin/ottla": (set(), [SYSTEM], []),
-    "ottla/libottla.0.dylib": (FUNCTIONS, [SYSTEM], []),
+    "ottla/bin/ottla": (set(), [SYSTEM, LIBRARY], ["@loader_path/.."]),
+    "ottla/libottla.0.dylib": (FUNCTIONS | {"ottla_program_main"}, [SYSTEM], []),
     "ottla/_native.cpython-3*-darwin.so": ({"PyInit__native"}, [SYSTEM, LIBRARY], ["@loader_path"]),
 }
 

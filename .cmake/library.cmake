@@ -4,28 +4,56 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/library.cc" CONTENT "// The library's code comes from capi.\n")
-add_library(ottla SHARED "${PROJECT_BINARY_DIR}/library.cc")
-set_target_properties(ottla PROPERTIES VERSION "${PROJECT_VERSION}" SOVERSION "${PROJECT_VERSION_MAJOR}" LINKER_LANGUAGE CXX
-                                       LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib"
-                                       LINK_DEPENDS "${PROJECT_SOURCE_DIR}/capi/ottla.map")
-target_link_libraries(ottla PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,capi>")
-ottla_link_optimised_first(ottla core/sim/world)
-# The library exports only what ottla.map lists, binds its own calls to itself, and links no library that it does not call. So it
-# does not disturb other code in the process.
-if(APPLE)
-  file(STRINGS capi/ottla.map exported REGEX "^ +ottla_.*")
-  list(TRANSFORM exported REPLACE "^ +([a-z0-9_]+).*" "_\\1")
-  list(JOIN exported "\n" exported)
-  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/exported.txt" CONTENT "${exported}\n")
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS capi/ottla.map)
-  target_link_options(ottla PRIVATE "LINKER:-exported_symbols_list,${PROJECT_BINARY_DIR}/exported.txt" LINKER:-dead_strip_dylibs)
-else()
-  target_link_options(ottla PRIVATE "LINKER:--version-script=${PROJECT_SOURCE_DIR}/capi/ottla.map" LINKER:-Bsymbolic LINKER:--as-needed)
-  if(NOT OTTLA_SANITIZE)
-    target_link_options(ottla PRIVATE LINKER:--no-undefined)  # the program provides the sanitizers' symbols
+
+# The library exports only what the version scripts list, binds its own calls to itself, and links no library that it does not call.
+# So it does not disturb other code in the process.
+function(ottla_shared_library target folder)  # and the version scripts
+  add_library(${target} SHARED "${PROJECT_BINARY_DIR}/library.cc")
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ottla VERSION "${PROJECT_VERSION}" SOVERSION "${PROJECT_VERSION_MAJOR}"
+                                             LINKER_LANGUAGE CXX LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/${folder}")
+  target_link_libraries(${target} PRIVATE capi)
+  target_include_directories(${target} INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>"
+                                                 "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
+  foreach(script IN LISTS ARGN)
+    set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS "${PROJECT_SOURCE_DIR}/${script}")
+    if(APPLE)
+      file(STRINGS ${script} symbols REGEX "^ +ottla_.*")
+      list(TRANSFORM symbols REPLACE "^ +([a-z0-9_]+).*" "_\\1\n")
+      string(APPEND exported ${symbols})
+      set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
+    else()
+      target_link_options(${target} PRIVATE "LINKER:--version-script=${PROJECT_SOURCE_DIR}/${script}")
+    endif()
+  endforeach()
+  if(APPLE)
+    file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/${target}.exported" CONTENT "${exported}")
+    target_link_options(${target} PRIVATE "LINKER:-exported_symbols_list,${PROJECT_BINARY_DIR}/${target}.exported" LINKER:-dead_strip_dylibs)
+  else()
+    target_link_options(${target} PRIVATE LINKER:-Bsymbolic LINKER:--as-needed)
+    if(NOT OTTLA_SANITIZE)
+      target_link_options(${target} PRIVATE LINKER:--no-undefined)  # the program provides the sanitizers' symbols
+    endif()
   endif()
-endif()
-target_include_directories(ottla INTERFACE "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>" "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
+endfunction()
+
+ottla_shared_library(ottla lib capi/ottla.map)
+ottla_link_optimised_first(ottla core/sim/world)
+target_sources(ottla PRIVATE $<TARGET_OBJECTS:capi>)
+
+# The wheel has each function once: its library also contains the program, and its `ottla` only calls that.
+ottla_shared_library(wheel_library package capi/ottla.map cluster/cli/program.map)
+ottla_link_optimised_first(wheel_library core/sim/world cluster/transport/rpc cluster/clients/mirror)
+target_sources(wheel_library PRIVATE $<TARGET_OBJECTS:capi> $<TARGET_OBJECTS:cluster_cli>)
+get_target_property(program_libraries cluster_cli LINK_LIBRARIES)
+target_link_libraries(wheel_library PRIVATE ${program_libraries})
+target_compile_options(cluster_cli PRIVATE -fPIC)
+file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/wheel_program.c"
+     CONTENT "int ottla_program_main(int, char**);\nint main(int argc, char** argv) { return ottla_program_main(argc, argv); }\n")
+add_executable(wheel_program "${PROJECT_BINARY_DIR}/wheel_program.c")
+target_link_libraries(wheel_program PRIVATE wheel_library ottla_hardening)
+set_target_properties(wheel_program PROPERTIES OUTPUT_NAME ottla RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/package/bin" LINKER_LANGUAGE CXX
+                                               INSTALL_RPATH "$<IF:$<PLATFORM_ID:Darwin>,@loader_path,$ORIGIN>/.." BUILD_WITH_INSTALL_RPATH ON)
+set_target_properties(wheel_library wheel_program PROPERTIES EXCLUDE_FROM_ALL ON)
 
 add_custom_target(shipped DEPENDS ottla cluster_cli)
 install(TARGETS cluster_cli RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")

@@ -87,9 +87,8 @@ if(missing)
 endif()
 
 # In a release build, the program takes static libraries if there are any: with the shared ones the loader looks up twice as many
-# symbols, which takes a quarter of a node's start. libottla.so cannot take them, because Debian compiles them for programs only;
-# so a Python package has the shared ones anyway, and its program uses them, too.
-set(takes_static "$<AND:$<CONFIG:Release>,$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>,$<NOT:$<BOOL:${OTTLA_PYTHON}>>>")
+# symbols, which takes a quarter of a node's start. libottla.so cannot take them, because Debian compiles them for programs only.
+set(takes_static "$<AND:$<CONFIG:Release>,$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>>")
 
 # Links an imported library. Only a static library beside it may take its place, because any other may be of another version.
 function(ottla_link_static_or_shared target library)

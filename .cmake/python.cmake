@@ -4,15 +4,15 @@
 set_property(GLOBAL APPEND_STRING PROPERTY OTTLA_MODULE_LINES "python: \n")
 
 if(OTTLA_BUILT)
-  add_library(ottla SHARED IMPORTED)
+  add_library(wheel_library SHARED IMPORTED)
   set(soname "libottla.so.${PROJECT_VERSION_MAJOR}")
   if(APPLE)
     set(soname "libottla.${PROJECT_VERSION_MAJOR}.dylib")
   endif()
-  set_target_properties(ottla PROPERTIES IMPORTED_LOCATION "${OTTLA_BUILT}/libottla${CMAKE_SHARED_LIBRARY_SUFFIX}" IMPORTED_SONAME "${soname}"
-                                         INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_BINARY_DIR}/include")
-  add_executable(cluster_cli IMPORTED)
-  set_target_properties(cluster_cli PROPERTIES IMPORTED_LOCATION "${OTTLA_BUILT}/ottla")
+  set_target_properties(wheel_library PROPERTIES IMPORTED_LOCATION "${OTTLA_BUILT}/libottla${CMAKE_SHARED_LIBRARY_SUFFIX}"
+                                                 IMPORTED_SONAME "${soname}" INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_BINARY_DIR}/include")
+  add_executable(wheel_program IMPORTED)
+  set_target_properties(wheel_program PROPERTIES IMPORTED_LOCATION "${OTTLA_BUILT}/ottla")
 endif()
 
 # Conda keeps a package's licence in its cache, where the environment's record of the package points. `conda clean` removes it.
@@ -36,7 +36,7 @@ if(OTTLA_PYTHON)
   find_package(pybind11 CONFIG REQUIRED)
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" python/src/*.cc)
   pybind11_add_module(_native MODULE NO_EXTRAS ${sources})
-  target_link_libraries(_native PRIVATE ottla ottla_flags ottla_hardening)
+  target_link_libraries(_native PRIVATE wheel_library ottla_flags ottla_hardening)
   # pybind11 would ask at every reference whether this thread holds the interpreter's lock.
   target_compile_definitions(_native PRIVATE PYBIND11_NO_ASSERT_GIL_HELD_INCREF_DECREF)
   # Extensions with the same name here share one translator of exceptions. But a wheel may have a C++ library of its own.
@@ -48,7 +48,7 @@ if(OTTLA_PYTHON)
     set_target_properties(_native PROPERTIES INSTALL_RPATH "$ORIGIN")
   endif()
   # A wheel should be small, and debuggers do not look into it.
-  foreach(target _native ottla cluster_cli)
+  foreach(target _native wheel_library wheel_program)
     get_target_property(imported ${target} IMPORTED)
     if(NOT imported AND NOT OTTLA_SANITIZE)
       target_link_options(${target} PRIVATE LINKER:$<IF:$<PLATFORM_ID:Darwin>,-x,--strip-all>)
@@ -57,8 +57,9 @@ if(OTTLA_PYTHON)
 
   install(TARGETS _native LIBRARY DESTINATION ottla COMPONENT python)
   # The library has only the name that the loader looks for. Other names would be links, which a wheel stores as copies.
-  install(PROGRAMS "$<TARGET_FILE:ottla>" DESTINATION ottla RENAME "$<TARGET_SONAME_FILE_NAME:ottla>" COMPONENT python)
-  install(PROGRAMS "$<TARGET_FILE:cluster_cli>" DESTINATION ottla/bin COMPONENT python)
+  install(PROGRAMS "$<TARGET_FILE:wheel_library>" DESTINATION ottla RENAME "$<TARGET_SONAME_FILE_NAME:wheel_library>" COMPONENT python)
+  install(PROGRAMS "$<TARGET_FILE:wheel_program>" DESTINATION ottla/bin COMPONENT python)
+  install(FILES python/_ottla_program.py DESTINATION . COMPONENT python)
   install(FILES ${OTTLA_HEADERS} DESTINATION ottla/include/ottla COMPONENT python)
   install(DIRECTORY cluster/server/console/web DESTINATION ottla COMPONENT python)
 

@@ -46,7 +46,7 @@ function(ottla_release_option option)
     target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:${option}>)
   endforeach()
 endfunction()
-# These modules do little for each record, and the wheel has most of them twice.
+# These modules do little for each record.
 ottla_release_option(-Os cluster/server/node core/sim/lab core/coordinators/registry)
 # These modules administer a cluster. Compared with -Os, they compile a third faster, and their code is half as large again.
 # Zig, whose Clang compiles for macOS, would turn -Og into -O0.

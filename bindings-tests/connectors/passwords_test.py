@@ -3,9 +3,9 @@
 import sys
 import traceback
 
+import _ottla_program
 import ottla
 import pytest
-from ottla._commands import program
 from ottla._common.redaction import redacted
 from processes import Processes
 
@@ -79,7 +79,7 @@ def test_a_command_echoes_no_password(url, monkeypatch, capsys):
     for command, *words in mistakes:
         monkeypatch.setattr(sys, "argv", ["ottla", command, *words])
         with pytest.raises(SystemExit):
-            program.main()
+            _ottla_program.main()
         printed = capsys.readouterr().err
         assert "***" in printed and "Hunter2x" not in printed
 

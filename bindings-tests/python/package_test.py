@@ -108,6 +108,11 @@ def test_the_package_has_the_program(command, tmp_path):
         node.communicate()
 
 
+def test_the_command_starts_the_program_without_importing_the_package():
+    done = subprocess.run([sys.executable, "-X", "importtime", script(), "--version"], capture_output=True, text=True)
+    assert re.findall(r"\S*ottla\S*$", done.stderr, re.M) == ["_ottla_program"]
+
+
 @pytest.mark.linux("it reads /proc")
 def test_an_import_starts_no_thread_and_opens_no_file():
     output = run(

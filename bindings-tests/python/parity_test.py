@@ -52,7 +52,11 @@ def test_the_package_has_the_whole_c_library():
     shown = {
         line.split()[-1].split("@")[0] for line in symbols(library, "--defined-only").splitlines() if " T " in line
     }
-    assert shown == functions_of_the_header()
+    assert shown == {*functions_of_the_header(), "ottla_program_main"}
+
+
+def test_the_program_does_not_repeat_the_code_of_the_library():
+    assert (PACKAGE / "bin/ottla").stat().st_size < 1 << 20
 
 
 @pytest.mark.parametrize("name", ["libottla.so", "_native"])

@@ -267,7 +267,7 @@ def test_a_wrong_command_line_is_explained(arguments, code, text):
 
 
 def test_without_duckdb_it_says_how_to_get_it():
-    program = "import sys, ottla._commands.program; sys.modules['duckdb'] = None; ottla._commands.program.main()"
+    program = "import sys, _ottla_program; sys.modules['duckdb'] = None; _ottla_program.main()"
     done = subprocess.run([sys.executable, "-c", program, "sql"], capture_output=True, text=True, timeout=SECONDS)
     assert (done.returncode, done.stderr) == (1, f"ottla: SQL needs DuckDB: {install_command('sql')}\n")
 

@@ -114,7 +114,8 @@ int run(int argc, char** argv) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+// The wheel's library exports this, see .cmake/library.cmake.
+extern "C" [[gnu::visibility("default")]] int ottla_program_main(int argc, char** argv) {
   ottla::cli::escape_output();
   try {
     return run(argc, argv);
@@ -125,3 +126,5 @@ int main(int argc, char** argv) {
   }
   return kFailed;
 }
+
+int main(int argc, char** argv) { return ottla_program_main(argc, argv); }

@@ -1,3 +1,3 @@
-from ottla._commands.program import main
+from _ottla_program import main  # type: ignore[import-untyped]
 
 main()

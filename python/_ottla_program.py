@@ -1,11 +1,10 @@
-"""Runs the bundled `ottla` program, for `python -m ottla` and the `ottla` command."""
+"""Runs the bundled `ottla` program, for `python -m ottla` and the `ottla` command.
 
-from __future__ import annotations
+It lies outside the package, because importing that takes several times as long as a node's start.
+"""
 
 import os
 import sys
-
-from ottla._common.c_library import PROGRAM
 
 
 def main() -> None:
@@ -30,4 +29,4 @@ def main() -> None:
         from ottla._commands import verify
 
         sys.exit(verify.main(sys.argv[2:]))
-    os.execv(PROGRAM, ["ottla", *sys.argv[1:]])
+    os.execv(os.path.join(os.path.dirname(__file__), "ottla/bin/ottla"), ["ottla", *sys.argv[1:]])
