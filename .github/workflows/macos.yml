@@ -61,6 +61,7 @@ jobs:
           cp "$package/bin/ottla" build/release/bin
           cp "$package/libottla.0.dylib" build/release/lib
           ln -s libottla.0.dylib build/release/lib/libottla.dylib
+          ln -s lib/libottla.0.dylib build/release/
           ln -s "$PWD/capi" build/release/include/ottla
           build/release/bin/ottla demo
       - if: matrix.compiled_on == 'mac'

@@ -108,6 +108,12 @@ def test_the_package_has_the_program(command, tmp_path):
         node.communicate()
 
 
+@pytest.mark.linux("macOS has no LD_LIBRARY_PATH")
+def test_the_program_ignores_another_library_on_the_search_path(tmp_path):
+    (tmp_path / "libottla.so.0").write_text("no library")
+    assert "ottla" in run(PACKAGE / "bin/ottla", "--version", env={"LD_LIBRARY_PATH": str(tmp_path)})
+
+
 def test_the_command_starts_the_program_without_importing_the_package():
     done = subprocess.run([sys.executable, "-X", "importtime", script(), "--version"], capture_output=True, text=True)
     assert re.findall(r"\S*ottla\S*$", done.stderr, re.M) == ["_ottla_program"]

@@ -1,6 +1,6 @@
 """A data directory and a backup that an older commit has written still open.
 
-testdata/older has an archive for each commit. This writes the one of another commit, with the path that .ci/older prints:
+testdata/older has an archive for each commit. This writes another one, with the path that .ci/older prints:
 
     pytest cluster/cli/tests/older_data_test.py --update --against build/older/HASH/env/bin/ottla
 """
