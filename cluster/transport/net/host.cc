@@ -148,12 +148,15 @@ void Host::run_handshakes() {
     address.certificate_subject = connection->tls()->peer_name();
     address.is_encrypted = true;
     connection->own_issuer = connection->tls()->own_issuer();
-    if (network_threads_ != nullptr)
-      connection->offloading.emplace(*network_threads_, *connection,
-                                     listener_names_.at(connection->listener().value()));
+    allow_offloading(*connection);
     handler_.client_opened(connection->id(), connection->listener(), address);
     schedule(*connection);
   }
+}
+
+void Host::allow_offloading(ClientSocket& connection) {
+  if (network_threads_ == nullptr || connection.offloading.has_value()) return;
+  connection.offloading.emplace(*network_threads_, connection, listener_names_.at(connection.listener().value()));
 }
 
 std::vector<std::string> Host::clients_of_issuer(const std::string& issuer) const {
@@ -357,6 +360,8 @@ bool Host::send_to(ClientSocket& connection) {
   served_size_ += sent.size * weight;
   counts_.zero_copy_size += sent.zero_copy_size;
   counts_.copied_size += sent.size - sent.zero_copy_size;
+  // Without TLS only consumers gain from a thread, because it would copy a producer's records once more.
+  if (sent.zero_copy_size >= NetworkThreads::kPlainTransferSizeMin) allow_offloading(connection);
   if (sent.size != 0 && !connection.closing) {
     handler_.client_sent(connection.id(), sent.size);
     // The handler may want to read from this client again, or may have waited for this.

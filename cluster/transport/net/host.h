@@ -114,6 +114,7 @@ class Host final : public EventHandler, private ClientSocket::Owner {
   void became_ready(ClientSocket& connection) override { schedule(connection); }
   void schedule(ClientSocket& connection);
   void run_handshakes();
+  void allow_offloading(ClientSocket& connection);
   void drop(ClientSocket& connection);
   void finish_jobs(JobThreads::Submitter& submitter);
   void accept_clients(Listener& listener, Instant now);

@@ -22,7 +22,8 @@ class NetworkThread::Socket final : public StreamSocket {
 
   Socket(uint64_t id, NetworkCommand::Open open, kj::UnixEventPort& port, std::vector<uint64_t>& scheduled)
       : StreamSocket(std::move(open.socket), port), id_(id), buffer_(open.buffer), scheduled_(scheduled) {
-    open.tls->keep_buffers();  // the threads share malloc's arenas with the loop, and would contend for their locks
+    // The threads share malloc's arenas with the loop, and would contend for their locks.
+    if (open.tls != nullptr) open.tls->keep_buffers();
     encrypt(std::move(open.tls));
     output() = std::move(open.output);
   }
@@ -45,7 +46,9 @@ class NetworkThread::Socket final : public StreamSocket {
     if (wants_send()) {
       const OutputQueue::Sent sent = send(kSendSizeMax);
       report.sent_size = sent.size;
+      report.zero_copy_size = sent.zero_copy_size;
       report.is_broken = is_broken_ = sent.state == OutputQueue::State::broken;
+      report.error = error();
     }
     size_t read_cost = 0;
     if (wants_read()) {

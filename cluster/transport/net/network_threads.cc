@@ -31,7 +31,6 @@ NetworkThreads::~NetworkThreads() {
 
 NetworkThreads::Registration::Registration(NetworkThreads& threads, StreamSocket& socket, std::string_view listener)
     : threads_(threads), id_(++threads.last_id_) {
-  OTTLA_ASSERT(socket.tls() != nullptr);
   threads_.connections_.emplace(id_, Connection{.socket = &socket, .listener = listener});
 }
 
@@ -110,7 +109,8 @@ void NetworkThreads::review(Instant now) {
       connection.worker->load += load;
     } else if (is_eager_ || sample_size >= kSampleSize) {
       const uint64_t transfer_count = traffic.count - std::exchange(connection.sampled, traffic).count;
-      if (is_eager_ || (is_busy && sample_size >= transfer_count * kTransferSizeMin)) chosen.emplace_back(load, id);
+      const uint64_t size_min = connection.socket->tls() != nullptr ? kTlsTransferSizeMin : kPlainTransferSizeMin;
+      if (is_eager_ || (is_busy && sample_size >= transfer_count * size_min)) chosen.emplace_back(load, id);
     }
   }
   // A link to another node may carry as much as many clients. With the largest loads first, the threads get equal parts.
@@ -124,7 +124,10 @@ void NetworkThreads::offload(uint64_t id, uint64_t load, Instant now) {
   const size_t buffer_size = OffloadedSocket::buffer_size(connection.is_link());
   const size_t reserved_size = connection.is_link() ? 0 : resources_.memory_size / 4;
   if (buffers_size_ + buffer_size + reserved_size > resources_.memory_size) return;
-  connection.worker = choose_worker(threads_max(connection.listener), now);
+  const size_t thread_count = threads_max(connection.listener);
+  // Without TLS, a single thread would get nearly all of the loop's work, and be slower at it.
+  if (connection.socket->tls() == nullptr && thread_count < 2) return;
+  connection.worker = choose_worker(thread_count, now);
   if (connection.worker == nullptr) return;
   buffers_size_ += buffer_size;
   connection.worker->load += load;

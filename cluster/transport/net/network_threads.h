@@ -1,8 +1,8 @@
-// Moves the busy TLS connections of a loop to network threads. docs/internals/network-threads.md has the design.
+// Moves the busy connections of a loop to network threads. docs/internals/network-threads.md has the design.
 //
-// Every connection begins on the loop. Its owner registers it after the handshake, and goes on using the StreamSocket
-// as before. Now and then the registered connections are reviewed. If the loop is busy, those with large transfers are
-// offloaded for good. A thread starts when it gets its first connection.
+// Every connection begins on the loop. Its owner registers it if it has TLS or sends from files, and goes on using the
+// StreamSocket as before. Now and then the registered connections are reviewed. If the loop is busy, those with large
+// transfers are offloaded for good. A thread starts when it gets its first connection.
 //
 // Only the loop's thread may use this class.
 #pragma once
@@ -36,7 +36,8 @@ class NetworkThreads final : private EventHandler {
   static constexpr Duration kReviewInterval = Duration::from_ms(500);
   // A connection is judged each time it has carried this much. A thread pays off only for transfers of this mean size.
   static constexpr uint64_t kSampleSize = uint64_t{1024} * 1024;
-  static constexpr uint64_t kTransferSizeMin = uint64_t{4} * 1024;
+  static constexpr uint64_t kTlsTransferSizeMin = uint64_t{4} * 1024;
+  static constexpr uint64_t kPlainTransferSizeMin = uint64_t{64} * 1024;
 
   struct Resources {
     size_t spare_cores = 0;  // they bound the number of threads, unless it is configured

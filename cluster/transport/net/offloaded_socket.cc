@@ -20,6 +20,7 @@ void OffloadedSocket::apply(const NetworkReport& report) {
     received_.push_back(report.received);
   }
   sent_size_ += report.sent_size;
+  zero_copy_size_ += report.zero_copy_size;
   has_ended_ |= report.has_ended;
   is_half_closed_ |= report.is_half_closed;
   is_broken_ |= report.is_broken;
@@ -48,7 +49,8 @@ OutputQueue::Sent OffloadedSocket::send(OutputQueue& output) {
   output.take_all([this](Output each) { commands_.push_back({connection_, std::move(each)}); });
   unsent_size_ -= sent_size_;
   using State = OutputQueue::State;
-  return {is_broken_ ? State::broken : unsent_size_ == 0 ? State::empty : State::blocked, std::exchange(sent_size_, 0)};
+  const State state = is_broken_ ? State::broken : unsent_size_ == 0 ? State::empty : State::blocked;
+  return {state, std::exchange(sent_size_, 0), std::exchange(zero_copy_size_, 0)};
 }
 
 }  // namespace ottla

@@ -21,8 +21,8 @@ namespace ottla {
 struct NetworkCommand {
   struct Open {
     FileDescriptor socket;
-    std::unique_ptr<TlsSession> tls;
-    OutputQueue output;  // the session may be in the middle of its first bytes
+    std::unique_ptr<TlsSession> tls;  // null: plain text
+    OutputQueue output;               // the session may be in the middle of its first bytes
     std::span<uint8_t> buffer;
     bool is_link;  // to another node
   };
@@ -40,9 +40,11 @@ struct NetworkReport {
   uint64_t connection;
   BytesView received{};         // in the buffer
   size_t sent_size = 0;         // the thread has released the outputs that are sent in full
+  size_t zero_copy_size = 0;    // the part of sent_size that came straight from files
   bool has_ended = false;       // nothing follows the received bytes
   bool is_half_closed = false;  // with has_ended, as in StreamSocket
   bool is_broken = false;       // nothing more can be sent
+  int error = 0;                // with is_broken: the errno
   bool is_closed = false;       // the thread has released the descriptor, the buffer and all outputs
 };
 
@@ -86,6 +88,7 @@ class OffloadedSocket {
   size_t consumed_size_ = 0;                 // the thread does not know of these yet
   size_t unsent_size_ = 0;
   size_t sent_size_ = 0;
+  size_t zero_copy_size_ = 0;
   bool has_ended_ = false;
   bool is_half_closed_ = false;
   bool is_broken_ = false;

@@ -119,6 +119,7 @@ void StreamSocket::offload(OffloadedSocket& offloaded) {
 
 void StreamSocket::apply(const NetworkReport& report) {
   offloaded_->apply(report);
+  if (report.is_broken) error_ = report.error;
   became_ready();
 }
 

@@ -5,7 +5,7 @@
 // reported that there is nothing (EAGAIN, or fewer bytes than asked for). Until then it assumes that there may be more.
 // The promises do nothing but note the change, so they may be dropped at any time.
 //
-// A TLS socket may be offloaded to a network thread between two turns (network_threads.h). Its owner need not know.
+// A socket may be offloaded to a network thread between two turns (network_threads.h). Its owner need not know.
 #pragma once
 
 #include <kj/async-unix.h>
@@ -76,7 +76,8 @@ class StreamSocket {
   [[nodiscard]] bool is_offloaded() const { return offloaded_ != nullptr; }
   void apply(const NetworkReport& report);
 
-  // The errno that broke the connection; 0 if it is not, if the other side has closed it, or if it is offloaded.
+  // The errno that broke the connection; 0 if it is not, or if the other side has closed it. An offloaded socket knows
+  // only the errors of its sends.
   [[nodiscard]] int error() const { return error_; }
   // Hands over the socket. This object cannot be used afterwards.
   FileDescriptor release() { return std::move(socket_); }

@@ -195,6 +195,62 @@ TEST_F(NetworkThreadsTest, leave_a_connection_on_the_loop_if_no_thread_can_start
   EXPECT_TRUE(echoes(client, "x"));
 }
 
+TEST_F(NetworkThreadsTest, take_a_plaintext_connection_only_if_it_sends_from_files) {
+  if (OTTLA_PORTABLE) GTEST_SKIP() << "it needs sendfile";
+  settings_ = network_thread_settings({});
+  host_.emplace(&settings_);
+  serve_file();
+  TestClient producer(host_->port());
+  TestClient consumer(host_->port());
+  const std::string records(NetworkThreads::kSampleSize / 2, 'x');
+  uint64_t fetched_size = 0;
+  const auto fetch = [&] {
+    consumer.send("F");
+    EXPECT_EQ(consumer.receive(kFileSize), std::string(kFileSize, 'f'));
+    fetched_size += kFileSize;
+  };
+  EXPECT_TRUE(eventually([&] {
+    offload_after([&] {
+      producer.send(records);
+      EXPECT_EQ(producer.receive(records.size()), records);
+      fetch();
+    });
+    return offloaded_count() != 0;
+  }));
+  EXPECT_THAT(host_->offloaded_counts(), ElementsAre(1));
+  fetch();
+  EXPECT_TRUE(
+      host_->eventually([&](Host& host, EchoHandler&) { return host.counts().zero_copy_size == fetched_size; }));
+
+  // The thread sends to a socket that is gone, which must raise no SIGPIPE.
+  consumer.send("F");
+  EXPECT_EQ(consumer.receive(1), "f");
+  consumer.abort();
+  EXPECT_TRUE(eventually([&] { return offloaded_count() == 0; }));
+}
+
+TEST_F(NetworkThreadsTest, leave_plaintext_on_the_loop_if_there_is_only_one) {
+  settings_ = network_thread_settings({{"ottla.network.threads.eager", "true"}, {"num.network.threads", "1"}});
+  host_.emplace(&settings_);
+  serve_file();
+  TestClient consumer(host_->port());
+  consumer.send("F");
+  EXPECT_EQ(std::ssize(consumer.receive(kFileSize)), kFileSize);
+  EXPECT_THAT(host_->offloaded_counts(), IsEmpty());
+}
+
+TEST_F(NetworkThreadsTest, report_a_file_that_cannot_be_read) {
+  start();
+  serve_file();
+  ASSERT_TRUE(file_->truncate(0).ok());
+  TlsTestClient client(host_->port());
+  ASSERT_TRUE(echoes(client, "x"));
+  ASSERT_EQ(offloaded_count(), 1U);
+  client.send("F");
+  EXPECT_EQ(client.receive(1), "");
+  EXPECT_EQ(host_->sink.line_count, 1);
+}
+
 // The sizes make the ring buffer wrap at all kinds of places.
 TEST_F(NetworkThreadsTest, lose_no_byte_of_many_clients) {
   start();

@@ -37,9 +37,9 @@ node("connection.failed.authentication.delay.ms", int32, "100",
      "seconds at most.")
     .at_least(0),
 node("num.network.threads", int32, "3",
-     "Maximum number of threads that serve busy TLS connections, up to 8. By default a node has no more than its "
-     "cores, minus one. With 0, and in embedded and --dev clusters, the event loop serves all connections. A change "
-     "applies to connections that are not on a thread yet.")
+     "Maximum number of threads that serve busy TLS connections and consumers, up to 8. By default a node has no more "
+     "than its cores, minus one. With 0, and in embedded and --dev clusters, the event loop serves all connections. A "
+     "change applies to connections that are not on a thread yet.")
     .at_least(0).cluster_wide().any_listener(),
 node("num.io.threads", int32, "8", "Threads that handle requests.").at_least(1).cluster_wide().no_effect(kOneLoop),
 node("background.threads", int32, "10", "Threads for background tasks.").at_least(1).cluster_wide()

@@ -102,7 +102,8 @@ node("ottla.metrics.partitions.max", int32, "0",
      "order.")
     .between(0, 10000),
 node("ottla.network.threads.eager", boolean, "false",
-     "Moves TLS connections to network threads right after their handshake, however many cores there are. "
+     "Moves TLS connections to network threads right after their handshake, and plaintext ones after their first large "
+     "fetch, however many cores there are. "
      "num.network.threads and the memory budget still apply. This is for tests, because it slows down small requests."),
 node("ottla.oauthbearer.groups.claim.name", string, nullptr,
      "The token claim that lists the user's groups, such as groups or realm_access.roles. ACLs refer to a group as, "
