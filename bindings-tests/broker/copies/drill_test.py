@@ -74,7 +74,8 @@ class Process(Program):
     """A program that is not in Java. Its temporary files lie beside its log."""
 
     def __init__(self, log, *command):
-        self.log, self.command = log, ["env", f"TMPDIR={log.parent}", *map(str, command)]
+        self.log, self.command = log, list(map(str, command))
+        self.environment = os.environ | {"TMPDIR": str(log.parent)}
         self.start()
 
 
