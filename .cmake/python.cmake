@@ -29,6 +29,10 @@ function(ottla_conda_licence out package)
 endfunction()
 
 if(OTTLA_PYTHON)
+  # In a cross build, CMake runs Python only through an emulator. But .ci/wheel passes this machine's own Python.
+  if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
+    set(CMAKE_CROSSCOMPILING_EMULATOR "${CMAKE_COMMAND}" -E env)
+  endif()
   find_package(Python QUIET COMPONENTS Interpreter Development.Module)
   if(NOT Python_FOUND)
     ottla_stop_for_missing("the header files of Python")
