@@ -96,7 +96,7 @@ test-safety: ## Run the long simulations and model checks with fresh seeds; SEED
 
 test-upgrade: test-env java-clients ## Upgrade a cluster of an older commit under load, roll back, and finalize; FROM=commit picks it
 	@.ci/setup connectors
-	@older=$$(.ci/older '$(FROM)') && $(subst python-env,connectors-env,$(STRESS)) --against "$$older" $(BROKER)/upgrade/rolling_upgrade.py
+	@older=$$(.ci/older '$(FROM)') || exit; $(subst python-env,connectors-env,$(STRESS)) --against "$$older" $(BROKER)/upgrade/rolling_upgrade.py
 
 asan: ## Run tests under the address and undefined behaviour sanitizers
 	@.ci/setup build python test java clang all-clients
