@@ -48,7 +48,9 @@ def send_and_raise():
 def send_and_wait(sent):
     send_all()
     sent.send(None)
-    time.sleep(100)
+    # Python runs a handler only after the sleep if the signal comes just before it, so the sleeps are short.
+    for _ in range(1000):
+        time.sleep(0.1)
 
 def send_from_loop():
     async def main():
