@@ -211,13 +211,16 @@ stress-flink: test-env ## Compare the results of queries on Ottla and on Apache 
 
 ##@ Measure. AGAINST=path/to/ottla compares two builds, ONLY=pattern picks scenarios, and OUT=folder gets the report
 .PHONY: bench bench-scale bench-queues bench-registry bench-mirror bench-sql bench-micro bench-failover bench-quotas \
-        bench-console bench-connectors bench-tiering
+        bench-console bench-connectors bench-tiering bench-threads
 
 BENCH = $(PYTHON) cluster/bench/bench.py $(if $(AGAINST),--against '$(AGAINST)') $(if $(ONLY),--only '$(ONLY)') \
         $(if $(SIZES),--sizes '$(SIZES)') $(if $(OUT),--out '$(OUT)')
 
 bench: bench-build ## Ottla against Apache Kafka
 	@$(BENCH) --suite main
+
+bench-threads: bench-build ## A secure cluster, and network threads on many emulated cores; needs root
+	@$(BENCH) --suite threads
 
 bench-scale: bench-build ## Large clusters
 	@.ci/build measure scale_bench

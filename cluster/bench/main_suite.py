@@ -5,14 +5,12 @@ import contextlib
 import copy
 import dataclasses
 import functools
-import math
 import os
 import pathlib
 import random
 import re
 import subprocess
 import sys
-import tempfile
 import time
 import types
 
@@ -21,7 +19,6 @@ import ottla
 import report
 from harness.writers import Ticker, Topic
 from measure import (
-    SlowCores,
     Usage,
     begin_load,
     disk_read_size,
@@ -37,7 +34,7 @@ from peers import PATIENCE_SECONDS, BenchError, Floor, java, wait_for
 REPORT = report
 HAS_PEERS = True  # Apache Kafka, or another build
 COMPARES_BUILDS = True
-SIZES = {"cap_percent": [4]}  # of a core, for each thread in the scenarios `cores-*`
+SIZES = {}
 PARTITIONS = 3
 # Kafka handles one request of a connection at a time, and Ottla several. So the raw load has one in flight on each of
 # many connections, each to a partition of its own: then both brokers have the same number under way.
@@ -69,8 +66,6 @@ def run(bench):
                 if broker.is_jvm:
                     bench.warm_up(broker, functools.partial(mixed_window, bench.effort))
             on_clusters(bench, size, peers, brokers)
-    secure(bench)
-    many_cores(bench, "cores-plaintext", 16, [], is_secure=False)
     for size in NODES:
         start(bench, size)
     if not bench.against:  # the package is that of this build
@@ -305,73 +300,6 @@ def compaction(bench, brokers):
     bench.measure(
         "compaction-1", "Beside live producers", "Compaction, one node", description, metrics, brokers, window
     )
-
-
-def secure(bench):
-    if not any(map(bench.only.search, ["secure-3", "cores-16k", "cores-256k"])):
-        return
-    window = load_window(bench, 3, "rdkafka", PARTITIONS, tls=True, setting=RDKAFKA)
-    description = (
-        f"{RDKAFKA_LOAD} TLS protects the client's connections and those between the nodes. Ottla's cluster is secure, "
-        "so it also authenticates the client and checks its ACLs."
-    )
-    with contextlib.ExitStack() as stack:
-        clusters = [stack.enter_context(peer.cluster(3, secure=True)) for peer in bench.brokers]
-        for cluster in clusters:
-            if cluster.is_jvm:
-                bench.warm_up(cluster, window, 1)
-        title, metrics = "librdkafka, 1,000 B records, three secure nodes", ["mb_per_second", "cpu_seconds_per_gb"]
-        bench.measure("secure-3", "Throughput, three nodes", title, description, metrics, clusters, window)
-        for kib in (16, 256):  # last, because the threads keep their caps
-            many_cores(bench, f"cores-{kib}k", kib, [cluster for cluster in clusters if cluster.is_jvm])
-
-
-def many_cores(bench, name, kib, kafkas, is_secure=True):
-    """An emulation of a large machine, on which the busiest threads limit the throughput."""
-    percent, seconds = bench.sizes["cap_percent"][0], 4 * bench.effort.seconds
-    if not bench.only.search(name):
-        return
-    if not SlowCores.are_allowed():
-        return bench.note(f"The scenario {name} is skipped: `chrt --deadline` fails. It needs root, and all cores.")
-
-    def window(peer, percent=percent, seconds=seconds):
-        with peer.topic(CONNECTIONS) as topic:
-            settings = peer.over_tls(topic) if is_secure else []
-            load = start_load(topic, "stream", batch_size=kib << 10, in_flight=5, setting=settings)
-            cores = SlowCores(topic.pids, percent)
-            cores.follow(seconds)
-            recycle_memory(bench.folder, bench.effort.size_max // 2)
-            begin_load(load)
-            used = cores.measure(seconds)
-            sample = with_rates(finish_load(load) | used)
-        loops = {"loops_seconds_per_gb": sample["main_threads_seconds"] / sample["bytes"] * 1e9}
-        return sample if peer.is_jvm else sample | loops
-
-    title = f"{kib} KiB batches, three {'secure' if is_secure else 'plaintext'} nodes, slow cores"
-    description = (
-        f"A broker's thread may use {percent}% of a core. Nine partitions each have a producer with five requests "
-        f"in flight, and a consumer. The same connections run for {seconds:g} s before the window. Ottla has "
-        "num.network.threads=3, which is Kafka's default, and runs again with 0. The emulation holds while the busiest "
-        "thread keeps to its cap, and the machine has time left."
-    )
-    metrics = ["mb_per_second", "consumed_percent", "cpu_seconds_per_gb", "loops_seconds_per_gb"]
-    metrics += ["busiest_percent", "machine_percent"]
-    builds = [(peer, 3) for peer in bench.brokers if peer.name != "Apache Kafka"]
-    builds.append((dataclasses.replace(bench.brokers[0], name=report.NO_THREADS), 0))
-    with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=bench.folder)))
-        clusters = [
-            dataclasses.replace(peer, folder=folder).cluster(
-                3, secure=is_secure, settings={"num.network.threads": n, "ottla.network.threads.eager": "true"}
-            )
-            for peer, n in builds
-        ]
-        among = [*map(stack.enter_context, clusters), *kafkas]
-        warming = functools.partial(window, percent=math.inf, seconds=seconds / 4)  # it adds no caps
-        bench.measure(name, "Many slow cores, emulated", title, description, metrics, among, window, warming)
-    for figure in report.figures(bench.scenarios[-1], "busiest_percent"):
-        if figure.median > 1.25 * percent:
-            bench.note(f"In {name}, a thread of {figure.peer} has run without its cap. The kernel may have refused it.")
 
 
 def latency(bench, size, peers):

@@ -229,6 +229,7 @@ nav:
       - internals/lessons.md
       - internals/benchmark.md
       - internals/benchmark/report.md
+      - internals/threads-benchmark/report.md
       - internals/scale/report.md
       - internals/registry/report.md
       - internals/mirror/report.md

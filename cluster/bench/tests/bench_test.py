@@ -15,7 +15,10 @@ import peers
 import pytest
 import report
 
-COMMITTED = peers.ROOT / "docs/internals/benchmark"
+COMMITTED = {
+    "main": peers.ROOT / "docs/internals/benchmark",
+    "threads": peers.ROOT / "docs/internals/threads-benchmark",
+}
 
 
 def bench(out, *options, **variables):
@@ -48,19 +51,23 @@ def test_two_builds_are_compared_in_every_scenario(tmp_path):
     assert found["transactions-3"] == found["backlog-1"] == found["compaction-1"] == ["Ottla", "other build"]
     assert found["partitions-1000-slow"] == ["Ottla", "other build", "replicated"]
     assert found["produce-16k-3"] == ["Ottla", "other build", "floor", "floor, three leaders"]
+    found = peers_by_scenario(bench(tmp_path, "--suite", "threads", "--against", peers.PROGRAM), tmp_path)
+    assert found["secure-3"] == ["Ottla", "other build"]
     if measure.SlowCores.are_allowed():
-        assert found["cores-16k"] == found["cores-plaintext"] == ["Ottla", "other build", "no network threads"]
+        for name in ("cores-16k", "cores-plaintext", "cores-fetch"):
+            assert found[name] == ["Ottla", "other build", "no network threads"]
 
 
 @pytest.mark.long
-def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
+@pytest.mark.parametrize("suite", COMMITTED)
+def test_every_scenario_of_the_committed_report_runs_with_kafka(suite, tmp_path):
     try:
         peers.fetched.get("newest_broker")
     except peers.fetched.Missing as missing:
         pytest.skip(str(missing))
-    committed = json.loads((COMMITTED / "results.json").read_text())["scenarios"]
+    committed = json.loads((COMMITTED[suite] / "results.json").read_text())["scenarios"]
     can_cap = measure.SlowCores.are_allowed()
-    assert peers_by_scenario(bench(tmp_path), tmp_path) == {
+    assert peers_by_scenario(bench(tmp_path, "--suite", suite), tmp_path) == {
         scenario["name"]: list(scenario["samples"])
         for scenario in committed
         if can_cap or not scenario["name"].startswith("cores-")
@@ -69,12 +76,18 @@ def test_every_scenario_of_the_committed_report_runs_with_kafka(tmp_path):
 
 @pytest.mark.slow
 def test_kafka_is_skipped_with_a_message_if_it_cannot_be_fetched(tmp_path):
-    done = bench(tmp_path, "--only", "fetch-1|pytest|cores-plaintext", PATH=str(without_maven(tmp_path)))
+    done = bench(tmp_path, "--only", "fetch-1|pytest", PATH=str(without_maven(tmp_path)))
     found = peers_by_scenario(done, tmp_path)
     assert found == {"fetch-1": ["Ottla", "floor"], "pytest": ["Ottla", "librdkafka's mock"]}
     assert "Apache Kafka and its tools are skipped" in done.stdout
     assert "Apache Kafka and its tools are skipped" in (tmp_path / "report.md").read_text()
-    assert "cores-plaintext is skipped" in done.stdout  # that PATH has no chrt
+
+
+@pytest.mark.slow
+def test_the_emulation_is_skipped_with_a_message_without_chrt(tmp_path):
+    done = bench(tmp_path, "--suite", "threads", PATH=str(without_maven(tmp_path)))
+    assert peers_by_scenario(done, tmp_path) == {"secure-3": ["Ottla"]}
+    assert "cores-plaintext is skipped" in done.stdout and "cores-fetch is skipped" in done.stdout
 
 
 @pytest.mark.slow
@@ -133,12 +146,14 @@ def test_a_stall_counts_against_every_record_that_was_due(tmp_path):
         assert measure.finish_load(load)["p50_ms"] > 500
 
 
-def test_the_committed_report_is_that_of_its_samples():
-    results = json.loads((COMMITTED / "results.json").read_text())
-    assert (COMMITTED / "report.md").read_text(encoding="utf-8") == report.render(results, COMMITTED)
+@pytest.mark.parametrize("suite", COMMITTED)
+def test_the_committed_report_is_that_of_its_samples(suite):
+    folder = COMMITTED[suite]
+    results = json.loads((folder / "results.json").read_text())
+    assert (folder / "report.md").read_text(encoding="utf-8") == report.render(results, folder)
     assert results["notes"] == [] and results["minutes"] <= 20
     assert not any(scenario.get("later_run", {}).get("notes") for scenario in results["scenarios"])
-    assert report.summary(results), "every figure for the README's chart is distorted"
+    assert suite != "main" or report.summary(results), "every figure for the README's chart is distorted"
 
 
 def results_of(own, other, waiting=0, steady=True):
