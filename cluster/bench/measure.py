@@ -21,7 +21,7 @@ GAIN_MAX = 1.05  # the rate is steady when the last two windows are not better t
 class Effort:
     rounds_min: int = 3
     rounds_max: int = 7
-    rounds_seconds: float = 9  # of a scenario; after this time, no round begins but those of the minimum
+    rounds_seconds: float = 6  # of a scenario; after this time, no round begins but those of the minimum
     warm_up_seconds: float = 10  # the same for a scenario's warm-up
     first_warm_up_seconds: float = 40  # the same for each new JVM
     scale: float = 1  # of each window's time and size

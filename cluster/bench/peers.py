@@ -121,11 +121,15 @@ class Cluster:
         settings = {"log.dirs": self.folder / str(id), **settings, **self.settings}
         (self.folder / f"{id}.properties").write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
 
+    def format(self):
+        """Prepares the data directories, for a broker that does not do that itself."""
+
     def __enter__(self):
         self.folder.mkdir()
         try:
             for id in self.ports:
                 self.configure(id)
+            self.format()
             self.start_seconds = self.start(*self.ports)
         except BaseException:
             self.__exit__(*sys.exc_info())
@@ -286,8 +290,11 @@ class Kafka(Cluster):
             "ssl.truststore.location": CERTIFICATE,
         }
 
-    def configure(self, id):
-        super().configure(id)
+    def format(self):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(self.format_node, self.ports))
+
+    def format_node(self, id):
         arguments = ["format", "-t", "AAECAwQFBgcICQoLDA0ODw", "-c", self.folder / f"{id}.properties"]
         command = java(self.jars, "kafka.tools.StorageTool", *arguments, options=["-XX:TieredStopAtLevel=1"])
         done = subprocess.run(command, capture_output=True, text=True)
