@@ -219,5 +219,7 @@ def write(results, folder):
 
 
 if __name__ == "__main__":
+    import peers  # noqa: F401 (it puts the harness on the path, which the suites import)
+
     stored = json.loads(pathlib.Path(sys.argv[1], "results.json").read_text())
     importlib.import_module(f"{stored['suite']}_suite").REPORT.write(stored, pathlib.Path(sys.argv[1]))
